@@ -79,6 +79,7 @@ func (n *Node) assemble(id *datadir.Identity) {
 		ActiveMigrations: func() int { return n.moves.Running() },
 		Faults:           func() []wire.FaultStatus { return n.faults.Active() },
 		Damaged:          func(replica string) bool { return n.faults.Damaged(replica) },
+		Stalls:           func() []wire.PastStall { return n.health.Stalls() },
 		Unreachable:      func() []string { return n.health.Unreachable() },
 		Stopping:         n.leaving.Load,
 		ClosedGroups:     n.closedCopies,

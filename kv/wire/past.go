@@ -13,9 +13,13 @@ type Past struct {
 	UptimeMS int64  `json:"uptime_ms"`
 	StepMS   int64  `json:"step_ms"` // how long each of Steps is
 	// Steps are the completed intervals, oldest first, without those that had no replies.
-	Steps   []PastStep  `json:"steps"`
-	Groups  []PastGroup `json:"groups"` // the node's replicas, as they are now
-	Reigns  []PastReign `json:"reigns"` // when it led them, oldest first
+	Steps  []PastStep  `json:"steps"`
+	Groups []PastGroup `json:"groups"` // the node's replicas, as they are now
+	Reigns []PastReign `json:"reigns"` // when it led them, oldest first
+	// Leaders are the leaderships whose end its replicas have seen in the last ten minutes, those of each group oldest first.
+	Leaders []PastLeader `json:"leaders,omitempty"`
+	// Stalls are the times of the last ten minutes in which the process did not run, oldest first.
+	Stalls  []PastStall `json:"stalls,omitempty"`
 	Peers   []PastPeer  `json:"peers"`
 	Unsafe  string      `json:"unsafe,omitempty"`  // the rule that it breaks on purpose
 	Problem string      `json:"problem,omitempty"` // the text of the first of Problems
@@ -85,6 +89,25 @@ type PastReign struct {
 	HeardMS int64 `json:"heard_ms,omitempty"`
 	FromMS  int64 `json:"from_ms"`         // when it began to serve
 	ToMS    int64 `json:"to_ms,omitempty"` // 0: it does still
+}
+
+// PastLeader is an interval in which a replica knew a leader, which may be itself.
+type PastLeader struct {
+	Group  uint32 `json:"group"`
+	Term   uint64 `json:"term"`
+	Node   string `json:"node"`
+	FromMS int64  `json:"from_ms"`
+	ToMS   int64  `json:"to_ms"`
+	// ContactMS is the leader's last contact with a majority, or when a follower last heard it.
+	ContactMS int64 `json:"contact_ms"`
+	Handover  bool  `json:"handover,omitempty"` // the replica has led, and handed over
+}
+
+// PastStall is an interval in which the process did not run. It began between RanMS and FromMS.
+type PastStall struct {
+	RanMS  int64 `json:"ran_ms"`
+	FromMS int64 `json:"from_ms"`
+	ToMS   int64 `json:"to_ms"`
 }
 
 // PastPeer describes the traffic with another node. Two nodes exchange few messages unless one leads a group of the

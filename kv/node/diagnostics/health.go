@@ -55,7 +55,7 @@ type HealthOptions struct {
 
 // HealthMonitor checks one node for problems that affect clients: errors, a slow or full disk, unreachable peers,
 // leaderless groups and hot slots. It logs an alert when a problem starts, while it lasts, and when it ends.
-// ObserveWrite and Unreachable are safe for concurrent use.
+// ObserveWrite, Stalls and Unreachable are safe for concurrent use.
 type HealthMonitor struct {
 	HealthOptions
 	disk        diskLatency

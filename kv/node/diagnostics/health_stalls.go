@@ -2,10 +2,12 @@ package diagnostics
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/wire"
 )
 
 const (
@@ -15,6 +17,8 @@ const (
 	// stallThreshold is the delay of a tick that is logged: long enough to cause an election, and longer than a busy
 	// machine causes.
 	stallThreshold = 500 * time.Millisecond
+	// stallRetention is how long a stall is reported.
+	stallRetention = 10 * time.Minute
 	// lateTick is the delay of a tick from which on no disk is blamed for that time.
 	lateTick = 50 * time.Millisecond
 	// clockJumpThreshold is the smallest logged step of the wall clock against the monotonic clock.
@@ -44,11 +48,12 @@ func (hm *HealthMonitor) WatchStalls(ctx context.Context) {
 			continue // the next tick will see any step
 		}
 		if jump := nowWall.Round(0).Sub(wall.Round(0)) - nowSteady.Sub(steady); jump.Abs() > clockJumpThreshold {
-			clock.record(jump)
+			clock.record(jump, now)
 		}
 		steady, wall = nowSteady, nowWall
-		if by, times := clock.due(now); times > 0 {
-			hm.Log.Warn(logline.ClockSet, "topic", "node", "by", by.Round(time.Millisecond).String(), "times", times)
+		if due := clock.due(now); due.count > 0 {
+			hm.Log.Warn(logline.ClockSet, "topic", "node", "by", due.largest.Round(time.Millisecond).String(), "times", due.count,
+				logline.Ago, now.Sub(due.largestAt).Round(time.Millisecond).String())
 		}
 	}
 }
@@ -57,6 +62,7 @@ func (hm *HealthMonitor) WatchStalls(ctx context.Context) {
 type awakeClock struct {
 	mu          sync.Mutex
 	last, since time.Time // the last tick, and the last late one; zero before the first
+	stalls      []wire.PastStall
 }
 
 func (c *awakeClock) tick(now time.Time) {
@@ -65,7 +71,27 @@ func (c *awakeClock) tick(now time.Time) {
 	if c.overdue(now) {
 		c.since = now
 	}
-	c.last = now
+	c.stalls, c.last = c.stallsUntil(now), now
+}
+
+// stallsUntil returns the recent stalls, with one that no tick has ended yet. It must be called with mu held.
+func (c *awakeClock) stallsUntil(now time.Time) []wire.PastStall {
+	stalls := c.stalls
+	for len(stalls) > 0 && stalls[0].ToMS < now.Add(-stallRetention).UnixMilli() {
+		stalls = stalls[1:]
+	}
+	if c.last.IsZero() || now.Sub(c.last)-stallTick <= stallThreshold {
+		return stalls
+	}
+	newest := wire.PastStall{RanMS: c.last.UnixMilli(), FromMS: c.last.Add(stallTick).UnixMilli(), ToMS: now.UnixMilli()}
+	return append(slices.Clip(stalls), newest)
+}
+
+// Stalls returns the times in which the process has not run lately, oldest first. The caller must not change them.
+func (hm *HealthMonitor) Stalls() []wire.PastStall {
+	hm.awake.mu.Lock()
+	defer hm.awake.mu.Unlock()
+	return hm.awake.stallsUntil(time.Now())
 }
 
 func (c *awakeClock) overdue(now time.Time) bool {
@@ -94,23 +120,24 @@ func (hm *HealthMonitor) readClocks() (steady, wall time.Time, together bool) {
 // clockJumps aggregates repeated steps of the clock into one warning.
 type clockJumps struct {
 	largest    time.Duration
+	largestAt  time.Time
 	count      int
 	lastLogged time.Time
 }
 
-func (c *clockJumps) record(by time.Duration) {
+func (c *clockJumps) record(by time.Duration, now time.Time) {
 	c.count++
 	if by.Abs() > c.largest.Abs() {
-		c.largest = by
+		c.largest, c.largestAt = by, now
 	}
 }
 
-// due returns and resets the aggregate if a warning is due. Otherwise times is 0.
-func (c *clockJumps) due(now time.Time) (by time.Duration, times int) {
+// due returns and resets the aggregate if a warning is due. Otherwise its count is 0.
+func (c *clockJumps) due(now time.Time) clockJumps {
 	if c.count == 0 || now.Sub(c.lastLogged) < clockWarnInterval {
-		return 0, 0
+		return clockJumps{}
 	}
-	by, times = c.largest, c.count
+	due := *c
 	*c = clockJumps{lastLogged: now}
-	return by, times
+	return due
 }

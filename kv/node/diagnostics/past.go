@@ -17,7 +17,7 @@ func (sr *StatusReporter) Past(since int64) wire.Past {
 		Node: sr.cluster.Self, StepMS: stats.StepTime.Milliseconds(), Steps: sr.clients.Load().Recent.Since(since),
 		UptimeMS: time.Since(sr.o.Started).Milliseconds(), Unsafe: sr.o.Unsafe, Problems: sr.Problems(), Damaged: sr.o.ClosedGroups(),
 		Groups: []wire.PastGroup{}, Reigns: []wire.PastReign{}, Peers: []wire.PastPeer{},
-		Faults: append([]wire.FaultStatus{}, sr.o.Faults()...), Degraded: sr.degraded(),
+		Faults: append([]wire.FaultStatus{}, sr.o.Faults()...), Degraded: sr.degraded(), Stalls: sr.o.Stalls(),
 	}
 	p.Problem = wire.FirstProblem(p.Problems)
 	for _, g := range sr.cluster.Groups() {
@@ -28,6 +28,7 @@ func (sr *StatusReporter) Past(since int64) wire.Past {
 			Snapshot: s.Snapshot, ReceivedMS: g.SnapshotReceivedMS(), Replay: g.Replay(),
 		})
 		p.Reigns = append(p.Reigns, g.Reigns()...)
+		p.Leaders = append(p.Leaders, g.PastLeaders()...)
 	}
 	slices.SortStableFunc(p.Reigns, func(a, b wire.PastReign) int { return cmp.Compare(a.FromMS, b.FromMS) })
 	for _, peer := range sr.cluster.Map().Nodes {

@@ -30,6 +30,8 @@ type Options struct {
 	Stopping func() bool
 	// Unreachable is HealthMonitor.Unreachable.
 	Unreachable func() []string
+	// Stalls is HealthMonitor.Stalls.
+	Stalls func() []wire.PastStall
 	// PasswordProblem returns why the password file cannot be read, or "".
 	PasswordProblem func() string
 	// LacksUsers reports whether another node has not yet acknowledged an ACL change that was made here.

@@ -12,9 +12,11 @@ const (
 	CannotStart = "the node cannot start"
 	// Stalled has "for", how long the process did not run.
 	Stalled = "the process did not run"
-	// ClockSet has "by", and "times" if the clock was set again and again.
+	// ClockSet has "by" and Ago, of the largest jump since the last such line, and "times", their number.
 	ClockSet = "the machine's clock was set"
-	Fails    = "the replica stops"
+	// Ago is how long a line was held back.
+	Ago   = "ago"
+	Fails = "the replica stops"
 	// Unsafe begins a line, and the rule's name and a colon follow.
 	Unsafe = "UNSAFE: this node runs with --unsafe="
 )

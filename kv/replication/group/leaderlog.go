@@ -11,9 +11,11 @@ import (
 
 	"raftkv/kv/platform/eventlog"
 	"raftkv/kv/platform/logline"
+	"raftkv/kv/wire"
+	"raftkv/shard"
 )
 
-// This file logs the facts from which logfilter computes outages.
+// This file records the facts from which package leadership computes outages: as lines for logfilter, and for the reports of the node.
 //
 // Invariants:
 //
@@ -30,6 +32,7 @@ type leaderLog struct {
 	leader raft.ServerID // "" if none is known
 	term   uint64
 	since  time.Time
+	ended  []wire.PastLeader
 }
 
 // observeLeaders must be called once, before the transport admits requests.
@@ -52,8 +55,12 @@ func (g *Group) leaderChanges(next raft.ServerID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	write := func(message, key string, last time.Time, more ...any) {
+	write := func(message, key string, last time.Time, handover bool, more ...any) {
 		ago := min(now.Sub(last), now.Sub(l.since)).Round(time.Microsecond)
+		l.remember(wire.PastLeader{
+			Group: g.config.ID, Term: l.term, Node: shard.NodeOf(l.leader), FromMS: l.since.UnixMilli(), ToMS: now.UnixMilli(),
+			ContactMS: now.Add(-ago).UnixMilli(), Handover: handover,
+		})
 		common := []any{"topic", eventlog.TopicLeadership, "group", g.config.ID, "term", l.term}
 		g.config.Logger.Info(message, slices.Concat(common, more, []any{key, ago.String()})...)
 	}
@@ -63,12 +70,27 @@ func (g *Group) leaderChanges(next raft.ServerID) {
 	case "":
 	case g.config.Replica:
 		contact, _ := g.acks.confirmed(l.term, g.voters(), now)
-		write(logline.LeadershipEnds, logline.ContactAgo, contact, "reason", g.endReason(l.term))
+		reason := g.endReason(l.term)
+		write(logline.LeadershipEnds, logline.ContactAgo, contact, reason == logline.EndHandover, "reason", reason)
 	default:
-		write(logline.FollowingEnds, logline.HeardAgo, g.LeaderHeard(), "leader", string(l.leader))
+		write(logline.FollowingEnds, logline.HeardAgo, g.LeaderHeard(), false, "leader", string(l.leader))
 	}
 	l.leader, l.term, l.since = next, g.raft.CurrentTerm(), now
 	l.lostQuorum.Store(false)
+}
+
+// remember must be called with mu held.
+func (l *leaderLog) remember(x wire.PastLeader) {
+	old := x.ToMS - reignRetention.Milliseconds()
+	l.ended = slices.DeleteFunc(l.ended, func(y wire.PastLeader) bool { return y.ToMS < old })
+	l.ended = append(l.ended[max(0, len(l.ended)+1-maxReigns):], x)
+}
+
+// PastLeaders returns the leaderships whose end this replica has seen lately, oldest first.
+func (g *Group) PastLeaders() []wire.PastLeader {
+	g.leaderLog.mu.Lock()
+	defer g.leaderLog.mu.Unlock()
+	return slices.Clone(g.leaderLog.ended)
 }
 
 func (g *Group) endReason(term uint64) string {
