@@ -11,7 +11,7 @@ import (
 const programHelp = `logfilter merges, filters and explains the logs of raftkv or other programs.
 Usage: logfilter [flags] [FILE|DIR|-]...     (default: the local cluster's logs)
 
-  --why          What went wrong, and its effect on clients
+  --why          What went wrong, and the line that proves it
   --timeline     Who led each group when, and why that changed
   --trace KEY    Follow a write through the cluster
   --node n1,n2   Only lines of these nodes

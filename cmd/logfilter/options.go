@@ -82,7 +82,8 @@ func (o *options) add(cmd *cobra.Command) {
 	f.BoolVar(&o.json, "json", false, "JSON lines, as they stand in the file; others in raftkv's form")
 	f.BoolVar(&o.stat, "stats", false, "counts over time, by topic, node and level")
 	f.BoolVar(&o.timeline, "timeline", false, "who led each group when, and why that changed")
-	f.BoolVar(&o.why, "why", false, "what went wrong: the cause with its line, the effect on clients, the consequences; --json: one object for each")
+	f.BoolVar(&o.why, "why", false,
+		"what went wrong: the cause with its line, the gaps between leaders, the consequences; --json: one object for each")
 	f.StringVar(&o.trace, "trace", "", "the path of a command through the cluster, by its key, session, transaction or raft index")
 	f.StringVar(&o.diagram, "diagram", "", "draw who said what to whom into a file: .html to zoom in, or .svg")
 	f.BoolVarP(&o.count, "count", "c", false, "only how many events there are")

@@ -45,11 +45,10 @@ func TestReferenceCommands(t *testing.T) {
 func writeDetails(p *page.Page) {
 	p.Section(2, "Gaps")
 	p.Table([]string{"in `--timeline` and `--why`", "meaning"},
-		[]string{"no leader", "from when the old leader died or stepped down until the next one won. Clients wait a little longer"},
-		[]string{"no reachable leader", "from the old leader's last contact with a majority; " +
-			"in an idle group, up to one heartbeat before the fault"},
+		[]string{"no leader", "from the old leader's handover or last contact with a majority until the next one won. " +
+			"Clients may wait longer. `--json` has it in `clients`"},
 		[]string{"at least, at most", "the lines give only bounds, because a dead, frozen or idle node logs nothing"},
-		[]string{"no known leader", "a log is missing or silent, and its node may have led"},
+		[]string{"no known leader", "the leader is silent, and may have led on"},
 		[]string{"to the end of the logs", "no line shows an end; a failure in the last seconds may be unnoticed"})
 	p.Paragraph("[Logs cannot tell everything](../logfilter.md#what-logs-cannot-tell).")
 

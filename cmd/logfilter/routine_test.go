@@ -104,7 +104,7 @@ func TestWhyTellsFaultsFromRoutine(t *testing.T) {
 			d.restarts(1, time.Minute)
 			delete(d.lines, "n2")
 			delete(d.lines, "n3")
-		}, "n1 was stopped", "", "routine"},
+		}, "There is no log of n2", "\nn1 was stopped", "routine"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDatedLogs()

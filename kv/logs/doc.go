@@ -5,6 +5,7 @@
 // scan does all that on all cores, and follows growing files; merge orders the events of several
 // logs by time; show prints them. The views reign (--timeline), why (--why), way (--trace) and
 // diagram (--diagram) explain events. message parses the trace of RPCs, and skew finds wrong clocks.
+// leadership computes when a leader led, also for `raftkv status` and the page.
 // gotest recognises the lines of `go test`, and suggest proposes a --leader.
 //
 // # Rules

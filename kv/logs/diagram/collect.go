@@ -10,6 +10,7 @@ import (
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/message"
 	"raftkv/kv/logs/reign"
+	"raftkv/kv/logs/show"
 	"raftkv/kv/logs/source"
 )
 
@@ -125,7 +126,7 @@ func (c *Collector) note(e *event.Event) {
 
 // unseen tells whether nothing could be known of a message that a node got at a time:
 // it wrote no trace, although its process was there.
-func (c *Collector) unseen(node string, at int64, spans []reign.Span) bool {
+func (c *Collector) unseen(node string, at int64, spans []span) bool {
 	for _, s := range spans {
 		if s.Node == node && s.From <= at && at <= s.To {
 			return false
@@ -275,7 +276,7 @@ func (c *Collector) Data() *Data {
 		return &v
 	}
 	d := &Data{Start: first / 1e6, Span: at(c.last), Nodes: c.nodes, Notes: []string{}, Messages: []Message{}, Reigns: []Reign{}, Marks: []Mark{}, Spans: []Span{}, Lines: []Line{}}
-	spans := c.reader.Spans()
+	spans := spansOf(c.reader)
 	disordered := 0
 	for kind, t := range c.messages {
 		if t.seen > len(t.kept) {
@@ -311,7 +312,7 @@ func (c *Collector) Data() *Data {
 	}
 	slices.SortFunc(d.Marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
 	groups := slices.DeleteFunc(c.reader.AllGroups(), func(g reign.Group) bool { return c.opts.Group != nil && !c.opts.Group(g.ID) })
-	if doubtful := reign.Omitted(groups); doubtful != "" {
+	if doubtful := show.Omitted(groups); doubtful != "" {
 		d.Notes = append(d.Notes, "left out "+doubtful)
 	}
 	unknown := make(map[float64]bool) // when a node began to lead that the lines do not name

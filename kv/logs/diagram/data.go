@@ -67,7 +67,7 @@ type Mark struct {
 	Text  string  `json:"x"`
 }
 
-// Span is something that lasted; see reign.Span. Node is -1 for all.
+// Span is something that lasted; see span. Node is -1 for all.
 type Span struct {
 	Kind string  `json:"k"`
 	Node int     `json:"n"`

@@ -92,9 +92,9 @@ func (f *File) detectForms(lines [][]byte) (lab bool) {
 			}
 			all++
 			if f.matchForm(line, &h); h.form == fm {
-				if count++; count == 1 && fm.parts[0].name == "ticks" && line[0] != '0' {
+				if count++; count == 1 && fm.parts[0].name == "ticks" && line[0] != '0' && len(h.node) == 0 {
 					count = 0
-					break // numbers: a clock begins at 0
+					break // numbers: a clock begins at 0, unless the line also names a server
 				}
 			}
 		}

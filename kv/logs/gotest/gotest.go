@@ -25,6 +25,9 @@ const firstBytes = " \t\n\f\r=T-.PFoeWpa"
 // IsTesterLine reports whether a line is a title or a verdict. Those say nothing about the format of the servers' lines.
 func IsTesterLine(line []byte) bool { return title.Match(line) || verdict.Match(line) }
 
+// IsTitle reports whether a line begins a test.
+func IsTitle(line []byte) bool { return title.Match(line) }
+
 // took matches the duration in a verdict of go test or of a lab's tester.
 var took = regexp.MustCompile(`--- (?:PASS|FAIL): \S+ \(([\d.]+)s\)|\.\.\. Passed -- +(?:time +)?([\d.]+)`)
 

@@ -1,14 +1,11 @@
 package reign
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/format"
-	"raftkv/kv/platform/humanize"
-	"raftkv/kv/platform/sanitize"
 )
 
 // Ambiguity says why the lines support no consistent timeline, and what the user can do. The zero value means that they
@@ -127,20 +124,4 @@ func (g *Group) checkRules() {
 		}
 		leaders[x.Term], previous[of] = x, x
 	}
-}
-
-// Omitted describes the groups that Groups leaves out, for a view to report. It returns "" if there are none.
-func Omitted(all []Group) string {
-	var first *Group
-	leaders := 0
-	for i, g := range all {
-		if g.Doubt.Reason != "" {
-			leaders += len(g.Reigns)
-			first = cmp.Or(first, &all[i])
-		}
-	}
-	if first == nil {
-		return ""
-	}
-	return fmt.Sprintf("%s (%s; see --timeline)", humanize.Count(leaders, "doubtful leader"), sanitize.Line(first.Doubt.Reason))
 }

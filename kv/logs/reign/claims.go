@@ -70,7 +70,7 @@ func (r *Reader) noteClaim(e *event.Event) {
 		}
 	}
 	if s.state == Leads {
-		c.line = evidenceOf(e, e.Msg)
+		c.line = EvidenceOf(e, e.Msg)
 		_, named := serverOf(e.Node)
 		r.wordingKnown = r.wordingKnown || named && !e.Anonymous && r.wording == nil
 	}

@@ -37,10 +37,10 @@ func (r *Reader) noteElection(e *event.Event) {
 		r.elections[key] = x
 	}
 	if voter := shard.NodeOf(e.Text("from")); e.Msg == logline.RaftVote {
-		x.votes[voter] = evidenceOf(e, fmt.Sprintf("vote granted by %s to %s in term %d", voter, e.Node, x.term))
+		x.votes[voter] = EvidenceOf(e, fmt.Sprintf("vote granted by %s to %s in term %d", voter, e.Node, x.term))
 		return
 	}
-	x.won = evidenceOf(e, fmt.Sprintf("election won by %s in term %d", e.Node, x.term))
+	x.won = EvidenceOf(e, fmt.Sprintf("election won by %s in term %d", e.Node, x.term))
 	x.tally, _ = strconv.Atoi(e.Text("tally"))
 	r.victories[x.group] = append(r.victories[x.group], x)
 }
@@ -77,6 +77,7 @@ type TwoLeaders struct {
 	Text  string
 	Nodes []string
 	Proof []Evidence // both victories and the double votes, in the order of time
+	term  uint64
 }
 
 // TwoLeaders lists those of all groups. It needs only the lines about elections, which show no reign.
@@ -99,7 +100,7 @@ func (r *Reader) twoLeaders(group uint64) (all []TwoLeaders) {
 		if !proven && (r.victories[group][i-1] != x || !x.mayConflictWith(y)) { // other terms in between suggest another run
 			continue
 		}
-		t := TwoLeaders{Nodes: []string{x.won.Node, y.won.Node}}
+		t := TwoLeaders{Nodes: []string{x.won.Node, y.won.Node}, term: y.term}
 		t.Text = fmt.Sprintf("two leaders in term %d of group %d: %s both won", y.term, group, humanize.List(t.Nodes))
 		for _, voter := range slices.Sorted(maps.Keys(x.votes)) {
 			if y.votes[voter].Raw != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/leadership"
 	"raftkv/kv/platform/logline"
 	"raftkv/shard"
 )
@@ -33,13 +34,13 @@ func (x *raftEvidence) noteFailedRequest(e *event.Event) {
 	}
 	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
 		if failure := e.Text("error"); failure == "node is not the leader" || failure == "the transport is closed" {
-			x.old.refused, x.old.refusal = true, evidenceOf(e, "failed to send a heartbeat: "+failure)
+			x.old.refused, x.old.refusal = true, EvidenceOf(e, "failed to send a heartbeat: "+failure)
 		}
 	}
 }
 
-// contactInOldLogs returns a time by which the leader had lost its majority, or 0.
-func (x *raftEvidence) contactInOldLogs(next *Reign) int64 {
+// contactInOldLogs bounds the last contact by the lines about its loss.
+func (x *raftEvidence) contactInOldLogs(next *Reign) leadership.Moment {
 	noticed := x.reasons[LostQuorum].Proof.Time
 	for _, t := range x.timeouts {
 		// A leader that has missed the follower too was still running, and may have kept a majority without it.
@@ -48,8 +49,8 @@ func (x *raftEvidence) contactInOldLogs(next *Reign) int64 {
 			noticed = t.Time
 		}
 	}
-	if noticed == 0 || len(x.timeouts) == 0 || !x.native {
-		return 0
+	if noticed == 0 || len(x.timeouts) == 0 || len(x.heard) > 0 || x.process.logsEnds || !x.native {
+		return noEvidence
 	}
-	return noticed - shortestSilence
+	return leadership.Before(noticed - shortestSilence)
 }

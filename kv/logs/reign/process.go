@@ -14,6 +14,7 @@ import (
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/format"
+	"raftkv/kv/logs/leadership"
 	"raftkv/kv/platform/logline"
 )
 
@@ -41,10 +42,11 @@ type Process struct {
 	refused int64 // the first refused connection to it after its last line, or 0
 	stalls  []Absence
 	// quiet are the times in which it wrote nothing for longer than a tick, oldest first, without those that a later one exceeds.
-	quiet    []Interval
-	logsEnds bool             // it has logged logline.LeadershipEnds
-	silent   map[string]int64 // since when other nodes get no answer from it, by their open alerts
+	quiet    []quietTime
+	logsEnds bool // it has logged logline.LeadershipEnds
 }
+
+type quietTime struct{ From, To int64 }
 
 // Absence is a time in which a node did not run.
 type Absence struct {
@@ -74,13 +76,9 @@ func (r *Reader) current(node string) *Process { return r.ProcessAt(node, math.M
 func (r *Reader) noteAlive(e *event.Event) {
 	p, starts := r.current(e.Node), e.Topic == "node" && e.Msg == logline.Starting
 	if p == nil || starts {
-		next := &Process{From: e.Time, Last: evidenceOf(e, ""), Begins: starts}
-		next.Groups, next.silent = make(map[uint64]bool), make(map[string]int64)
+		next := &Process{From: e.Time, Last: EvidenceOf(e, ""), Begins: starts, Groups: make(map[uint64]bool)}
 		if p != nil {
-			p.next, next.silent = next, maps.Clone(p.silent)
-			for node := range r.lives {
-				delete(r.current(node).silent, e.Node)
-			}
+			p.next = next
 			maps.DeleteFunc(r.open, func(key replicaKey, _ int) bool { return key.node == e.Node })
 		}
 		p = next
@@ -95,8 +93,8 @@ func (r *Reader) noteAlive(e *event.Event) {
 		return
 	}
 	if e.Time-p.Last.Time > stallTick {
-		p.quiet = slices.DeleteFunc(p.quiet, func(q Interval) bool { return q.To-q.From <= e.Time-p.Last.Time })
-		p.quiet = append(p.quiet, Interval{From: p.Last.Time, To: e.Time})
+		p.quiet = slices.DeleteFunc(p.quiet, func(q quietTime) bool { return q.To-q.From <= e.Time-p.Last.Time })
+		p.quiet = append(p.quiet, quietTime{p.Last.Time, e.Time})
 	}
 	p.Last.Time, p.Last.Stream, p.Last.Raw = e.Time, e.Stream, append(p.Last.Raw[:0], e.Raw...)
 	p.refused, p.HasData = 0, p.HasData || e.Group.Value > 0
@@ -116,17 +114,17 @@ func (r *Reader) noteStall(e *event.Event) {
 	if checked >= e.Time {
 		return
 	}
-	i := Interval{From: checked, To: e.Time}
+	stall := quietTime{checked, e.Time}
 	// It ran whenever it wrote a line. On a busy machine it may fall silent again between waking up and logging the stall.
 	var longest int64
 	for _, q := range p.quiet {
 		if from := max(checked, q.From); q.To-from > longest {
-			i.From, i.To, longest = from, q.To, q.To-from
+			stall, longest = quietTime{from, q.To}, q.To-from
 		}
 	}
-	i.Sure = min(max(i.From, checked+stallTick), i.To)
+	i := Between(stall.From, min(max(stall.From, checked+stallTick), stall.To), stall.To)
 	text := fmt.Sprintf("%s did not run for %s", e.Node, i.Length())
-	p.stalls = append(p.stalls, Absence{Interval: i, Ending: Ending{Stalled, text, evidenceOf(e, e.Msg)}, Node: p.Last.Node, Process: p})
+	p.stalls = append(p.stalls, Absence{Interval: i, Ending: Ending{Stalled, text, EvidenceOf(e, e.Msg)}, Node: p.Last.Node, Process: p})
 }
 
 // MayYetLogStall reports whether the logs end too early to show a stall that lasted until a time.
@@ -177,7 +175,6 @@ func (r *Reader) notePeers(e *event.Event) {
 			name(string(found[1]))
 		}
 	}
-	r.noteSilent(e)
 	peer := ""
 	if e.Msg == logline.Silent {
 		peer, r.current(e.Node).probed = e.Text("peer"), e.Time
@@ -191,25 +188,11 @@ func (r *Reader) notePeers(e *event.Event) {
 		return
 	}
 	// The refusal may have crossed a slow link, and an alert waits for the probes of all peers.
-	dialed := e.Time - ProbeTimeout - redial - precision
+	dialed := e.Time - ProbeTimeout - redial - Precision
 	peer = cmp.Or(peer, r.peers[refusingAddr(failure)])
 	// A process that has just begun does not listen yet, and a failed dial is logged a little later.
 	if p := r.current(peer); p != nil && p.refused == 0 && (!p.Begins || p.listened(dialed)) {
 		p.refused = e.Time
-	}
-}
-
-// noteSilent follows the alerts about silent peers.
-func (r *Reader) noteSilent(e *event.Event) {
-	switch e.Msg {
-	case logline.Silent:
-		if p := r.current(e.Text("peer")); p != nil {
-			p.silent[strings.Clone(e.Node)] = e.Time - e.Length("for")
-		}
-	case logline.SilentOver:
-		if p := r.current(e.Text("peer")); p != nil {
-			delete(p.silent, e.Node)
-		}
 	}
 }
 
@@ -251,7 +234,7 @@ func (r *Reader) complete(since int64) bool {
 // exit returns the absence after a process, if lines prove that it has ended.
 func (r *Reader) exit(p *Process) (a Absence, ended bool) {
 	node, last := p.Last.Node, p.Last.Time
-	a = Absence{Interval: Interval{From: last, To: r.last}, Node: node, Ongoing: p.next == nil, Process: p}
+	a = Absence{Interval: Between(last, last, r.last), Node: node, Ongoing: p.next == nil, Process: p}
 	a.Ending = Ending{Crashed, node + " crashed", p.Last}
 	a.Proof.Text = "its log ends here, without a shutdown message"
 	if !a.Ongoing {
@@ -259,17 +242,18 @@ func (r *Reader) exit(p *Process) (a Absence, ended bool) {
 	}
 	switch {
 	case p.failure != "":
-		a.Kind, a.Text, a.Proof.Text, a.Sure = Stopped, node+" exited with an error", logline.Stopped+": "+p.failure, last
+		a.Kind, a.Text, a.Proof.Text = Stopped, node+" exited with an error", logline.Stopped+": "+p.failure
 	case p.stopped:
-		a.Kind, a.Text, a.Proof.Text, a.Sure = Stopped, node+" was stopped", logline.Stopped, last
+		a.Kind, a.Text, a.Proof.Text = Stopped, node+" was stopped", logline.Stopped
 	case a.Ongoing && p.refused == 0:
 		return a, false
-	case last-p.killed <= precision:
-		a.Sure = last
+	case last-p.killed <= Precision:
 	case p.refused == 0:
-		a.Sure = a.To
+		a.Begin.NotAfter = a.To
+	case p.refused-last > Precision:
+		a.Begin = leadership.Before(p.refused)
 	default:
-		a.From, a.Sure, a.Earlier = p.refused, p.refused, p.refused-last > precision
+		a.Begin = leadership.At(p.refused)
 	}
 	if !a.Ongoing {
 		a.Text += ", and restarted after " + a.Length()
@@ -288,8 +272,8 @@ func (r *Reader) Absences() (all []Absence) {
 			if a, ended := r.exit(p); ended {
 				for _, c := range r.members[node] {
 					if c.removed && c.at > p.From && c.at < a.To {
-						a.To, a.Ongoing = max(c.at, a.Sure), false
-						ended = c.at > a.From || a.Kind == Crashed
+						a.To, a.Ongoing = max(c.at, a.Begin.NotAfter), false
+						ended = c.at > a.From() || a.Kind == Crashed
 					}
 				}
 				if ended {
@@ -298,6 +282,6 @@ func (r *Reader) Absences() (all []Absence) {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Absence) int { return cmp.Compare(a.From, b.From) })
+	slices.SortStableFunc(all, func(a, b Absence) int { return cmp.Compare(a.From(), b.From()) })
 	return all
 }

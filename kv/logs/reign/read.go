@@ -9,6 +9,7 @@ import (
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/format"
+	"raftkv/kv/logs/leadership"
 	"raftkv/kv/platform/logline"
 	"raftkv/shard"
 )
@@ -22,15 +23,16 @@ type raftEvidence struct {
 	successor   string
 	stepDown    Evidence
 	orders      []Evidence           // of the controller
+	announced   []Evidence           // leaders, by the controller
 	votes       map[string]Evidence  // that elected it, by voter
-	contact     int64                // its last one with a majority, if it has logged its end
+	reported    leadership.Moment    // its end, as far as it has logged that
 	heard       map[string]lastHeard // by follower
 	old         oldEvidence
 	timeouts    []Evidence          // of followers that name this leader, and have not returned to it
 	rejoined    []Evidence          // of those that have
 	candidacies map[string]Evidence // the last one of each node
 	followed    map[string]int64    // when each node last became a follower, also by a restart
-	doubted     map[string]int64    // since when a replica lacks a leader, unless it has returned to this one
+	missed      int64               // the first election timeout after the last line of the leader, unless a follower has returned since
 }
 
 // Event takes the next line.
@@ -112,10 +114,10 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 		r.open[key], r.exact[e.Node] = len(r.reigns), true
 		r.reigns = append(r.reigns, Reign{
 			Group: key.group, Node: e.Node, Term: term, From: e.Time, story: r.timelineOf(e), Number: r.logs[e.Stream].number,
-			Proof: evidenceOf(e, e.Msg), raft: &raftEvidence{
+			Proof: EvidenceOf(e, e.Msg), raft: &raftEvidence{
 				process: r.current(e.Node), native: native, candidacies: make(map[string]Evidence), followed: make(map[string]int64),
-				reasons: make(map[Kind]Ending), heard: make(map[string]lastHeard), doubted: make(map[string]int64),
-				votes: r.votesFor(key, term), old: oldEvidence{unreached: make(map[string]int64)},
+				reasons: make(map[Kind]Ending), heard: make(map[string]lastHeard),
+				reported: noEvidence, votes: r.votesFor(key, term), old: oldEvidence{unreached: make(map[string]int64)},
 			},
 		})
 		r.byTerm[termKey{key.group, term}] = r.reigns[len(r.reigns)-1].raft
@@ -146,7 +148,7 @@ func (r *Reader) winsLate(e *event.Event, term uint64) bool {
 
 func (r *Reader) close(key replicaKey, e *event.Event) {
 	if i, ok := r.open[key]; ok && (r.reigns[i].raft.native || e.Time >= r.reigns[i].From) {
-		r.reigns[i].To, r.reigns[i].Ended, r.reigns[i].raft.stepDown = e.Time, true, evidenceOf(e, e.Msg)
+		r.reigns[i].To, r.reigns[i].Ended, r.reigns[i].raft.stepDown = e.Time, true, EvidenceOf(e, e.Msg)
 		delete(r.open, key)
 	}
 }
@@ -159,12 +161,12 @@ func (r *Reader) noteReason(e *event.Event) {
 	}
 	x := r.reigns[i].raft
 	note := func(kind Kind, text, detail string) {
-		x.reasons[kind] = Ending{kind, e.Node + text + detail, evidenceOf(e, e.Msg+detail)}
+		x.reasons[kind] = Ending{kind, e.Node + text + detail, EvidenceOf(e, e.Msg+detail)}
 	}
 	switch e.Msg {
 	case logline.HandsOver:
 		x.successor = shard.NodeOf(e.Text("to"))
-		x.reasons[HandedOver] = Ending{HandedOver, e.Node + " handed over", evidenceOf(e, e.Msg+" to "+x.successor)}
+		x.reasons[HandedOver] = Ending{HandedOver, e.Node + " handed over", EvidenceOf(e, e.Msg+" to "+x.successor)}
 	case logline.Resigns:
 		note(Resigned, " resigned", ": "+e.Text("reason"))
 	case logline.Fails:
@@ -172,10 +174,10 @@ func (r *Reader) noteReason(e *event.Event) {
 	case logline.RaftStepsDown:
 		note(LostQuorum, lostMajority, "")
 	case logline.LeadershipEnds:
-		x.contact, x.process.logsEnds = e.Time-e.Length(logline.ContactAgo), true
 		r.reigns[i].Term = cmp.Or(r.reigns[i].Term, e.Term.Value)
 		reason := e.Text("reason")
-		proof := evidenceOf(e, e.Msg+": "+reason)
+		x.reported, x.process.logsEnds = leadership.Reported(e.Time-e.Length(logline.ContactAgo), e.Time, reason == logline.EndHandover), true
+		proof := EvidenceOf(e, e.Msg+": "+reason)
 		switch {
 		case reason == logline.EndLostQuorum && x.reasons[LostQuorum].Kind == "": // Raft's own line is rate-limited
 			x.reasons[LostQuorum] = Ending{LostQuorum, e.Node + lostMajority, proof}
@@ -199,35 +201,37 @@ func (r *Reader) noteFollower(e *event.Event) {
 	}
 	leader, x := r.reigns[newest-1].Node, r.reigns[newest-1].raft
 	switch e.Msg {
-	case logline.RaftTimeout, logline.RaftCandidate, logline.NoLeader, logline.LeaderLost:
-		// A node that the leader has reported as silent says nothing new about it, unless it has followed it since.
+	case logline.RaftTimeout, logline.RaftCandidate:
 		followed := shard.NodeOf(e.Text("last-leader-id")) == leader
-		_, reported := r.current(e.Node).silent[leader]
-		switch since, last := x.doubted[e.Node], x.process.Last.Time; {
-		case reported && !followed:
-			x.doubted[strings.Clone(e.Node)] = cmp.Or(since, last)
-		case since == 0, e.Msg == logline.RaftTimeout && since <= last:
-			x.doubted[strings.Clone(e.Node)] = e.Time
+		// A node that is cut off repeats its candidacy more often than raftkv's leader repeats its complaint.
+		if (followed || !x.native) && x.missed <= x.process.Last.Time {
+			x.missed = e.Time
 		}
 		if e.Msg == logline.RaftCandidate {
-			x.candidacies[strings.Clone(e.Node)] = evidenceOf(e, e.Msg)
+			x.candidacies[strings.Clone(e.Node)] = EvidenceOf(e, e.Msg)
 		}
 		if followed {
-			x.timeouts = append(x.timeouts, evidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
+			x.timeouts = append(x.timeouts, EvidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
 		}
 	case logline.RaftFollows:
 		x.followed[strings.Clone(e.Node)] = e.Time
 		if shard.NodeOf(e.Text("leader-id")) != leader {
 			return
 		}
-		delete(x.doubted, e.Node)
+		x.missed = 0
 		if i := slices.IndexFunc(x.timeouts, func(t Evidence) bool { return t.Node == e.Node }); i >= 0 {
 			x.rejoined = append(x.rejoined, x.timeouts[i])
 			x.timeouts = slices.Delete(x.timeouts, i, i+1)
 		}
 	default:
-		if e.Topic == "leadership" && (strings.HasPrefix(e.Msg, "let ") || e.Text("kind") == "let-lead") {
-			x.orders = append(x.orders, evidenceOf(e, strings.TrimSuffix(e.Msg+": "+e.Text("reason"), ": ")))
+		if e.Topic != "leadership" {
+			return
+		}
+		switch line := EvidenceOf(e, strings.TrimSuffix(e.Msg+": "+e.Text("reason"), ": ")); {
+		case strings.HasPrefix(e.Msg, "let ") || e.Text("kind") == "let-lead":
+			x.orders = append(x.orders, line)
+		case e.Text("kind") == "leader":
+			x.announced = append(x.announced, line)
 		}
 	}
 }

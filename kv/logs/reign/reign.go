@@ -3,8 +3,8 @@
 //
 // Invariants, which tests/simulator checks against the simulator's ground truth:
 //   - A cause rests on lines that name the old leader or are its own. Nearness in time proves nothing.
-//   - A figure is the difference of two logged times. Silence gives only a bound, or a leader that is not known.
-//   - A group has no leader only if no missing log could show one. Otherwise its leader is not known.
+//   - Package leadership computes each end from the evidence (evidence.go). Silence gives only a bound, or a leader that is not known.
+//   - A group has no leader only if no missing log could show one.
 package reign
 
 import (
@@ -15,6 +15,7 @@ import (
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/gotest"
+	"raftkv/kv/logs/leadership"
 )
 
 // Reign is the time in which a node led a group. It ends with the next election at the latest.
@@ -24,10 +25,11 @@ type Reign struct {
 	Term  uint64 // 0: no line tells it
 	// From and To are in ns since 1970, or numbers of lines in a Group with ByLine.
 	From, To int64
-	Bound    string // of To: "", "at least " or "at most "
-	Ended    bool   // false: it lasts to the end of the logs
-	Late     bool   // it began while a leader of a higher term led, and does not end that reign
-	End      Ending
+	// Until has the bounds of its end. To is the earliest one that a line names.
+	Until leadership.Moment
+	Ended bool // false: it lasts to the end of the logs
+	Late  bool // it began while a leader of a higher term led, and does not end that reign
+	End   Ending
 	// Cause is the text of the previous reign's End, if that is known to be its predecessor.
 	Cause string
 
@@ -87,29 +89,29 @@ func (e Evidence) Quote() string {
 	return raw
 }
 
-func evidenceOf(e *event.Event, text string) Evidence {
+// EvidenceOf copies a line, and describes it with a text.
+func EvidenceOf(e *event.Event, text string) Evidence {
 	return Evidence{e.Time, strings.Clone(e.Node), strings.Clone(text), e.Stream, bytes.Clone(e.Raw)}
 }
 
-// Interval is a time whose beginning may be uncertain: it lies between From and Sure, or, with Earlier, before them.
-type Interval struct {
-	From, Sure, To int64
-	Earlier        bool
+// Interval is a period that can describe itself.
+type Interval struct{ leadership.Period }
+
+// Between returns the interval that began between two times, and lasted until a third.
+func Between(notBefore, notAfter, to int64) Interval {
+	return Interval{leadership.Period{Begin: leadership.Moment{NotBefore: notBefore, NotAfter: notAfter}, To: to}}
 }
 
-// precision is the uncertainty that is not worth reporting.
-const precision = int64(10 * time.Millisecond)
-
-// Certain reports whether a part of the interval is proven.
-func (i Interval) Certain() bool { return i.Sure < i.To }
+// Precision is the uncertainty that is not worth reporting.
+const Precision = int64(10 * time.Millisecond)
 
 // Length describes the duration with its bounds.
 func (i Interval) Length() string {
-	least, most := event.Short(time.Duration(i.To-i.Sure)), event.Short(time.Duration(i.To-i.From))
+	least, most := event.Short(time.Duration(i.To-i.Begin.NotAfter)), event.Short(time.Duration(i.To-i.From()))
 	switch {
-	case i.Earlier:
+	case i.Begin.NotBefore == leadership.Earliest:
 		return fmt.Sprint("at least ", least)
-	case i.Sure-i.From <= precision || least == most:
+	case i.Begin.NotAfter-i.Begin.NotBefore <= Precision || least == most:
 		return most.String()
 	case !i.Certain():
 		return fmt.Sprint("at most ", most)
@@ -117,24 +119,12 @@ func (i Interval) Length() string {
 	return fmt.Sprint(least, " to ", most)
 }
 
-// Outage is a time in which a group had no running leader or, unless it is Certain, no known one.
+// Outage is a time in which a group had no leader with a majority or, unless it is Certain, no known one.
 type Outage struct {
 	Interval
 	Leader string // before it
 	Next   string // "" if it lasts to the end of the logs
 	Reason Ending
-	// Unreachable says that it counts from the leader's last contact with a majority. It may have kept its role longer.
-	Unreachable bool
-}
-
-func (o Outage) String() string {
-	if !o.Certain() {
-		return fmt.Sprint("no known leader for ", event.Short(time.Duration(o.To-o.From)))
-	}
-	if o.Unreachable {
-		return "no reachable leader for " + o.Length()
-	}
-	return "no leader for " + o.Length()
 }
 
 // Group is the timeline of one group.
@@ -193,7 +183,7 @@ type Reader struct {
 	byTerm      map[termKey]*raftEvidence // of the last reign with that term
 	newest      map[uint64]int            // 1 + the index in reigns of the last one that did not win late, by group
 	members     map[string][]memberChange
-	faults      []*fault
+	faults      []Fault
 	claims      []claim
 	exact       map[string]bool       // the nodes that log the lines of hashicorp/raft; their claims do not count
 	mentioned   map[replicaKey]uint64 // the highest term in a server's lines since its last claim

@@ -12,6 +12,7 @@ import (
 
 	"raftkv/kv/logs/event"
 	"raftkv/kv/logs/gotest"
+	"raftkv/kv/logs/leadership"
 	"raftkv/kv/logs/reign"
 	"raftkv/kv/logs/suggest"
 	"raftkv/kv/platform/humanize"
@@ -71,10 +72,11 @@ func (t *Timeline) Close() error {
 		t.left = append(t.left, fmt.Sprintf("%s of %s by time", event.Short(time.Duration(min(cut, end-begin))), event.Short(time.Duration(end-begin))))
 	}
 	groups := t.reader.AllGroups()
-	for _, s := range t.reader.Spans() {
-		if s.Kind == reign.Fault {
-			t.faults = append(t.faults, timelineRow{s.From, "  injected fault: " + safe(s.Text)})
-		}
+	for _, f := range t.reader.Faults() {
+		t.faults = append(t.faults, timelineRow{f.From, "  injected fault: " + safe(f.Text)})
+	}
+	if missing := MissingLogs(t.reader); missing != "" {
+		fmt.Fprintf(t.out, "%s\n\n", missing)
 	}
 	t.wordings()
 	first, others := true, 0
@@ -134,9 +136,6 @@ func (t *Timeline) footer(groups []reign.Group) {
 	}
 	if termless && t.window.Leader != nil {
 		fmt.Fprintln(t.out, "These lines have no terms. If a deposed leader repeats its line, that looks like a new election.")
-	}
-	if missing := slices.DeleteFunc(t.reader.Nodes(), func(n string) bool { return t.reader.Lives(n) != nil }); len(missing) > 0 {
-		fmt.Fprintf(t.out, "There is no log of %s, so leaders may be missing.\n", safe(humanize.List(missing)))
 	}
 	if len(groups) > 0 && !unnamed {
 		return
@@ -206,23 +205,26 @@ func summary(g reign.Group, from, to int64) string {
 	if g.ByLine {
 		return fmt.Sprintf("%s in %s", humanize.Count(shown, "leader"), humanize.Count(int(to-from+1), "line"))
 	}
-	var total reign.Interval
-	unknown, count := int64(0), 0
+	var least, most, unknown int64
+	count, unbounded := 0, false
 	for _, o := range g.Outages {
-		whole := min(to, o.To) - max(from, o.From)
+		whole := min(to, o.To) - max(from, o.From())
 		switch {
 		case whole <= 0:
 		case o.Certain():
 			count++
-			total.From -= whole
-			total.Sure -= max(0, min(to, o.To)-max(from, o.Sure))
-			total.Earlier = total.Earlier || o.Earlier
+			least, most = least+max(0, min(to, o.To)-max(from, o.Begin.NotAfter)), most+whole
+			unbounded = unbounded || o.Begin.NotBefore == leadership.Earliest
 		default:
 			unknown += whole
 		}
 	}
 	text := fmt.Sprintf("%s in %s", humanize.Count(shown, "leader"), event.Short(time.Duration(max(0, to-from))))
 	if count > 0 && !g.Claimed {
+		total := reign.Between(-most, -least, 0)
+		if unbounded {
+			total.Begin = leadership.Before(-least)
+		}
 		text += fmt.Sprintf(", %s of %s in total", humanize.Count(count, "gap"), total.Length())
 	}
 	if unknown > 0 && !g.Claimed {
@@ -258,14 +260,14 @@ func (t *Timeline) rows(g reign.Group) (rows []timelineRow) {
 		rows = append(rows, timelineRow{two.Proof[len(two.Proof)-1].Time, t.colour.text(red, "! "+safe(two.Text))})
 	}
 	for _, o := range g.Outages {
-		text := o.String()
+		text := Outage(o)
 		if o.Next == "" {
 			text += toTheEnd(g)
 		}
 		if o.Reason.Text != "" && !told[timelineRow{o.To, o.Reason.Text}] {
 			text += ": " + safe(o.Reason.Text)
 		}
-		rows = append(rows, timelineRow{o.From, "  " + t.colour.text(red, text)})
+		rows = append(rows, timelineRow{o.From(), "  " + t.colour.text(red, text)})
 	}
 	slices.SortStableFunc(rows, func(a, b timelineRow) int { return cmp.Compare(a.at, b.at) })
 	return rows
@@ -317,11 +319,11 @@ func during(g reign.Group, x reign.Reign) string {
 		return ", after the election of a higher term"
 	}
 	length := time.Duration(x.To - x.From)
-	text := fmt.Sprint(" for ", x.Bound, event.Short(length))
+	text := fmt.Sprint(" for ", bound(x.Until), event.Short(length))
 	switch {
-	case length == 0 && x.Bound == "at most " && x.From%int64(time.Second) == 0 && !event.Relative(x.From):
+	case length == 0 && x.Until.NotBefore == leadership.Earliest && x.From%int64(time.Second) == 0 && !event.Relative(x.From):
 		text = " for at most 1s" // the resolution of these times
-	case !g.WholeSeconds || !x.Ended || x.Bound != "" || x.Late:
+	case !g.WholeSeconds || !x.Ended || bound(x.Until) != "" || x.Late:
 	case length == 0:
 		text = " for at most 1s"
 	default:
@@ -364,7 +366,7 @@ func (t *Timeline) bar(g reign.Group, from, to int64) {
 		}
 	}
 	for _, o := range g.Outages { // each is seen however short it is
-		for c := place(o.From); o.To > from && o.From < to && c <= max(place(o.From), place(o.To)-1); c++ {
+		for c := place(o.From()); o.To > from && o.From() < to && c <= max(place(o.From()), place(o.To)-1); c++ {
 			cells[c] = 0
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"raftkv/kv/logs/reign"
 	"raftkv/kv/logs/source"
 )
 
@@ -34,7 +35,7 @@ func consoles(streams []source.Stream) (all []exitMessages) {
 func (f *Finder) applyExitMessages(troubles []*Incident, consoles []exitMessages) []*Incident {
 	for _, c := range consoles {
 		for _, w := range c.words {
-			proof := Line{Node: c.node, Text: w.Text, file: fmt.Sprintf("%s:%d", c.path, w.Line)}
+			proof := Line{Evidence: reign.Evidence{Node: c.node, Text: w.Text}, file: fmt.Sprintf("%s:%d", c.path, w.Line)}
 			if end := endOf(troubles, c.node, &w); end != nil {
 				if end.Kind == Died || end.Kind == Gone {
 					end.Kind, end.Text, end.Proof = Died, c.node+" crashed: "+w.Text, proof

@@ -1,10 +1,9 @@
 // Package why does root-cause analysis on the logs of a cluster's nodes. For each incident it names the cause, the
-// effect on clients, and the consequences. Injected faults are detected by their symptoms like any others, because no
+// gaps between leaders, and the consequences. Injected faults are detected by their symptoms like any others, because no
 // log line announces a real failure.
 package why
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strconv"
@@ -18,8 +17,8 @@ import (
 	"raftkv/kv/platform/logline"
 )
 
-// An outage is listed under the incident that made the group lose its leader, and warnings that merely occur at the same time are marked
-// "meanwhile". "No majority was left" counts all nodes; a group with fewer copies may have kept its own.
+// An outage is listed under the incident that made the group lose its leader. Logs do not show how long clients waited, so no row says
+// that. "No majority was left" counts all nodes; a group with fewer copies may have kept its own.
 //
 // Two leaders in one term rank above all faults. Both winners must have run in one cluster at the same time, because terms repeat after a
 // recovery; if an excerpt does not show that, the headline names the condition. So simultaneous runs must be passed one by one.
@@ -30,12 +29,8 @@ import (
 
 // Line is a line of a log that proves something.
 type Line struct {
-	Time   int64 // ns since 1970
-	Node   string
-	Text   string
-	stream int
-	raw    []byte
-	file   string // its place; see locate
+	reign.Evidence
+	file string // its place; see locate
 }
 
 // condition is a condition that a node has logged, with its duration.
@@ -54,8 +49,8 @@ type condition struct {
 
 // Finder reads logs in the order of time and finds what was wrong. Use it from one goroutine.
 type Finder struct {
-	reigns      *reign.Reader
-	first, last int64
+	reigns *reign.Reader
+	last   int64
 	// These are set at the end.
 	groups   []reign.Group
 	absences []reign.Absence
@@ -105,7 +100,10 @@ func (f *Finder) Event(e *event.Event) {
 		}
 	}
 	if isPoint(e) {
-		f.points = append(f.points, conditionOf(e))
+		p := conditionOf(e)
+		p.from -= e.Length(logline.Ago)
+		p.to = p.from
+		f.points = append(f.points, p)
 	}
 }
 
@@ -164,13 +162,9 @@ func conditionOf(e *event.Event) *condition {
 	return s
 }
 
-func lineOf(e *event.Event) Line {
-	return Line{Time: e.Time, Node: strings.Clone(e.Node), Text: strings.Clone(e.Msg), stream: e.Stream, raw: bytes.Clone(e.Raw)}
-}
+func lineOf(e *event.Event) Line { return proofOf(reign.EvidenceOf(e, e.Msg)) }
 
-func proofOf(e reign.Evidence) Line {
-	return Line{Time: e.Time, Node: e.Node, Text: e.Text, stream: e.Stream, raw: e.Raw}
-}
+func proofOf(e reign.Evidence) Line { return Line{Evidence: e} }
 
 // endConditions ends the open conditions of a node with the last line of its process.
 func (f *Finder) endConditions(node string) {
@@ -185,7 +179,7 @@ func (f *Finder) endConditions(node string) {
 
 // finish is called after the last line.
 func (f *Finder) finish() {
-	f.first, f.last = f.reigns.Span()
+	_, f.last = f.reigns.Span()
 	f.groups, f.absences = f.reigns.Groups(), f.reigns.Absences()
 	for _, node := range f.reigns.Nodes() {
 		f.endConditions(node)
@@ -194,4 +188,4 @@ func (f *Finder) finish() {
 }
 
 // Is reports whether the line is that of an event.
-func (l Line) Is(e *event.Event) bool { return l.stream == e.Stream && string(l.raw) == string(e.Raw) }
+func (l Line) Is(e *event.Event) bool { return l.Stream == e.Stream && string(l.Raw) == string(e.Raw) }

@@ -123,7 +123,7 @@ func (f *Finder) partitions(links []*failedLink, absences timeIndex[reign.Absenc
 	for _, l := range links {
 		edges = append(edges, l.from, l.to)
 		for _, a := range absences.overlapping(l.from, l.to) {
-			edges = append(edges, a.Sure, a.To)
+			edges = append(edges, a.Begin.NotAfter, a.To)
 		}
 	}
 	slices.Sort(edges)
@@ -133,7 +133,7 @@ func (f *Finder) partitions(links []*failedLink, absences timeIndex[reign.Absenc
 		from, to := edges[i-1], edges[i]
 		n := network{members: f.reigns.Members(from), failed: index.overlapping(to, from)} // those that span the whole time
 		for _, a := range absences.overlapping(to, from) {
-			if a.Sure <= from && slices.Contains(n.members, a.Node) {
+			if a.Begin.NotAfter <= from && slices.Contains(n.members, a.Node) {
 				n.down = append(n.down, a.Node)
 			}
 		}

@@ -37,7 +37,7 @@ const (
 func (f *Finder) runningAt(at int64) (running, unlogged []string) {
 	for _, node := range f.reigns.Members(at) {
 		p := f.reigns.ProcessAt(node, at)
-		exited := func(a reign.Absence) bool { return a.Process == p && a.Kind != reign.Stalled && a.Sure <= at }
+		exited := func(a reign.Absence) bool { return a.Process == p && a.Kind != reign.Stalled && a.Begin.NotAfter <= at }
 		switch {
 		case p == nil && len(f.reigns.Lives(node)) > 0:
 			unlogged = append(unlogged, node)
@@ -83,9 +83,9 @@ func (f *Finder) takeRestarts(all []*Incident) []*Incident {
 // beginsWithRestart reports whether an outage began with an orderly restart. If so, it returns its parts that followed a restart
 // and were too long for a start. Only lines can prove those, so an outage that is not certain has none.
 func (f *Finder) beginsWithRestart(o reign.Outage) (late []reign.Interval, ok bool) {
-	began := o.From
+	began := o.From()
 	if o.Certain() {
-		began = o.Sure
+		began = o.Begin.NotAfter
 	}
 	during := slices.DeleteFunc(slices.Clone(f.restarts), func(r routineEvent) bool { return !r.overlaps(began, o.To-1) })
 	if len(during) == 0 || during[0].from-began > maxStartup {
@@ -97,34 +97,29 @@ func (f *Finder) beginsWithRestart(o reign.Outage) (late []reign.Interval, ok bo
 			end = during[i+1].from
 		}
 		if o.Certain() && end-r.to > maxStartup {
-			late = append(late, reign.Interval{From: r.to, Sure: r.to, To: end})
+			late = append(late, reign.Between(r.to, r.to, end))
 		}
 	}
 	return late, true
 }
 
-// addSlowStart adds a late part of a group's outage to slow, which has one incident for each restart.
-func (f *Finder) addSlowStart(slow []*Incident, g reign.Group, o reign.Outage, late reign.Interval) []*Incident {
-	i := slices.IndexFunc(slow, func(t *Incident) bool { return t.From == late.From })
-	if i < 0 {
-		i, slow = len(slow), append(slow, &Incident{Kind: NoLeader, From: late.From, Text: "leaders were missing after an orderly restart"})
+// slowStart returns a late part of an outage as an outage of its own.
+func slowStart(g reign.Group, o reign.Outage, late reign.Interval) reign.Outage {
+	o.Reason.Text = "leaders were missing after an orderly restart"
+	if next := slices.IndexFunc(g.Reigns, func(x reign.Reign) bool { return x.From == o.To }); next >= 0 {
+		o.Reason.Proof = g.Reigns[next].Proof
 	}
-	t := slow[i]
-	t.ClientImpact = append(t.ClientImpact, fmt.Sprintf("%s had no leader for %s after the start", f.groupName(g), late.Length()))
-	if late.To > t.To {
-		t.To, t.Ongoing, t.Proof = late.To, o.Next == "" && late.To == o.To, proofOf(o.Reason.Proof)
-		t.weight = t.length() / 2
-		if next := slices.IndexFunc(g.Reigns, func(x reign.Reign) bool { return x.From == o.To }); next >= 0 {
-			t.Proof = proofOf(g.Reigns[next].Proof)
-		}
+	if late.To < o.To { // the next restart ends it
+		o.Next = o.Leader
 	}
-	return slow
+	o.Interval = late
+	return o
 }
 
 // missedLong reports whether an alert about an absent node has lasted longer than an uneven start of the nodes explains.
 func (f *Finder) missedLong(a reign.Absence) bool {
 	return slices.ContainsFunc(f.states, func(s *condition) bool {
-		return s.what == logline.Silent && s.about == a.Node && min(s.to, a.To)-max(s.from, a.From) > int64(minWeight)
+		return s.what == logline.Silent && s.about == a.Node && min(s.to, a.To)-max(s.from, a.From()) > int64(minWeight)
 	})
 }
 

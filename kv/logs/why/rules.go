@@ -43,13 +43,13 @@ func (v *View) rulesLine() string {
 		to := v.Window.Until // it may run without writing a line, until its exit is proven
 		for _, a := range v.finder.absences {
 			if a.Process == u.process && a.Kind != reign.Stalled {
-				to = a.Sure
+				to = a.Begin.NotAfter
 			}
 		}
 		note(u.rule, u.process.From, to)
 	}
-	for _, s := range v.finder.reigns.Spans() {
-		if m := faultRule.FindStringSubmatch(s.Text); m != nil && s.Kind == reign.Fault {
+	for _, s := range v.finder.reigns.Faults() {
+		if m := faultRule.FindStringSubmatch(s.Text); m != nil {
 			note(m[1], s.From, s.To)
 		}
 	}

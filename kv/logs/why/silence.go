@@ -11,6 +11,9 @@ import (
 // alertLag is how long an alert about a peer may begin after a fault, or stay open after it.
 const alertLag = alertDelay + reign.ProbeTimeout
 
+// refusedAtFirst describes a silent node without a log of that time. An alert has only the error of its first probe.
+const refusedAtFirst = " was down, at least at first: it refused connections"
+
 // silences explains the alerts about silent peers, for the time in which both nodes ran.
 func (f *Finder) silences() (all []*Incident) {
 	var links []*failedLink
@@ -38,7 +41,7 @@ func (f *Finder) silences() (all []*Incident) {
 }
 
 // widest returns the time in which a node may not have run.
-func widest(a reign.Absence) (from, to int64) { return min(a.From, a.Proof.Time), a.To }
+func widest(a reign.Absence) (from, to int64) { return min(a.From(), a.Proof.Time), a.To }
 
 // silence is a part of an alert about a silent peer. The whole alert began at alerted, a probe had failed at probed, and probes
 // are known to have failed until confirmed.
@@ -100,14 +103,14 @@ func (f *Finder) unresponsive(s *silence) *Incident {
 	switch {
 	case p != nil && !p.Begins && !s.over && reign.Refused(s.attrs["error"]) && !f.alerted(s.about, p, s.from):
 		// Its later lines may be of another process: releases up to 1.3 write no start to standard error.
-		t.Kind, t.Text = Died, s.about+" was down: it refused connections"
+		t.Kind, t.Text = Died, s.about+refusedAtFirst
 		if p.Last.Time > s.repeated {
 			s.to, s.over = s.repeated, true
 		}
 	case p != nil && (f.reigns.RanUntil(p) >= probed || s.over && p.Last.Time >= probed):
 		return nil
 	case reign.Refused(s.attrs["error"]):
-		t.Kind, t.Text = Died, s.about+" was down: it refused connections"
+		t.Kind, t.Text = Died, s.about+refusedAtFirst
 	case p == nil:
 		t.Text = s.about + " did not answer; its log of that time is missing"
 	case s.over || f.last-max(s.from, p.Last.Time) < f.longestQuiet(s.about, p) || !p.HasData,

@@ -90,7 +90,7 @@ func overloads(stalls []*Incident) (all []*Incident) {
 // stallDuring returns a stall of a node that overlaps a time and is at least half as long, or nil.
 func (f *Finder) stallDuring(node string, from, to int64) *reign.Absence {
 	i := slices.IndexFunc(f.absences, func(a reign.Absence) bool {
-		return a.Kind == reign.Stalled && a.Node == node && a.From < to && a.To > from && 2*(a.To-a.From) >= to-from
+		return a.Kind == reign.Stalled && a.Node == node && a.From() < to && a.To > from && 2*(a.To-a.From()) >= to-from
 	})
 	if i < 0 {
 		return nil

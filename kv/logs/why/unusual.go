@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"raftkv/kv/logs/event"
+	"raftkv/kv/logs/gotest"
 )
 
 // unusualLines are lines that may matter though nothing is known of them: warnings and errors, by their
@@ -24,6 +25,9 @@ const maxUnusualLines = 10000
 
 func (s unusualLines) note(e *event.Event) {
 	if e.Level < event.Warn && (e.Level != event.NoLevel || !failed.MatchString(e.Msg)) {
+		return
+	}
+	if gotest.IsTitle(e.Raw) { // it names a test, such as "election after network failure"
 		return
 	}
 	text := strings.Map(func(r rune) rune {

@@ -68,7 +68,7 @@ var chapters = []chapter{
 		question:    "How many lines does it take to see the cause?",
 		choices:     []string{"a few", "all of them"},
 		correct:     0,
-		explanation: "One command names the cause, its effect on clients, and the proof. Try it on your own logs: logfilter --why",
+		explanation: "One command names the cause, the time without a leader, and the proof. Try it on your own logs: logfilter --why",
 		run:         askLogs,
 	},
 }
