@@ -30,6 +30,7 @@ import (
 	"raftkv/kv/ui/console"
 	"raftkv/kv/ui/controls"
 	"raftkv/kv/ui/page"
+	"raftkv/shard"
 )
 
 const (
@@ -278,6 +279,14 @@ func (p *nodePage) make(id, addr string, names []string, stopping <-chan struct{
 		p.panel.EndTraffic()
 	}
 	options := page.Options{Node: id, Names: names, Report: p.panel.WriteReport, Stopping: stopping}
+	options.Peers = func(ctx context.Context) (addrs []string) {
+		var m shard.Map
+		_, _ = c.Fetch(ctx, "/v1/map", &m) // without it the page works all the same, at this node
+		for _, n := range m.Nodes {
+			addrs = append(addrs, n.HTTP)
+		}
+		return addrs
+	}
 	if c.Password != "" {
 		options.Password = httpapi.Authorized(p.gate)
 	}

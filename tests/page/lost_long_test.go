@@ -4,6 +4,7 @@ package page_test
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,7 +40,9 @@ func TestLostAndFound(t *testing.T) {
 // A page goes on at another node, with the same view.
 func TestOtherNode(t *testing.T) {
 	s := play(t, "well")
-	first, second := serve(t, s, page.Options{Node: "n1"}), serve(t, s, page.Options{Node: "n3"})
+	second := serve(t, s, page.Options{Node: "n3"})
+	peers := func(context.Context) []string { return []string{"127.0.0.1:1", second.addr} }
+	first := serve(t, s, page.Options{Node: "n1", Peers: peers})
 	s.SetHTTPAddr("n1", first.addr)
 	s.SetHTTPAddr("n2", "127.0.0.1:1") // nothing listens there
 	s.SetHTTPAddr("n3", second.addr)

@@ -85,6 +85,8 @@ func checkFaultTolerance(s *summary.Scene) Finding {
 	switch {
 	case s.FaultTolerance < 0:
 		return newFinding("copies", "no node has sent the shard map", "", "run this command again")
+	case slices.ContainsFunc(s.Groups, func(g summary.Group) bool { return g.Leader == "" }):
+		return newFinding("copies", "some keys are unavailable now", "", "stop no node until all are available and have caught up")
 	case s.FaultTolerance == 0 && s.Status.Copies > 2 && len(s.Nodes) > 2:
 		return newFinding("copies", summary.FaultToleranceText(0), "", "stop no node until all are available and have caught up")
 	}

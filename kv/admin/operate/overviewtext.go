@@ -112,6 +112,8 @@ func (o *Overview) roleText(n summary.Node) string {
 		return "leads " + nameGroups(n.Leads)
 	case len(learns) > 0:
 		return "learner in " + nameGroups(learns)
+	case o.HasData(n.ID) && !slices.ContainsFunc(o.Groups, func(g summary.Group) bool { return g.Leader != "" }):
+		return "is up"
 	case o.HasData(n.ID):
 		return "follower"
 	}

@@ -64,6 +64,10 @@ func (f *Film) annotateElection(lines []*event.Event, rpcs []*rpc, lost int64) (
 			if e.Text("last") != "" {
 				continue // it stands for suppressed lines of an earlier time
 			}
+			if e.Node == f.Leader { // it has stepped down, and follows nobody
+				f.annotate(at, e.Node, Timeout, e.Node+" no longer leads, and knows no leader: its election timeout expires")
+				continue
+			}
 			silence := "too long"
 			if e.Node == next && at > heard {
 				silence = short((at - heard) / 1000)

@@ -42,15 +42,10 @@ func slowdownIssues(s *Scene) (out []issue) {
 
 // effectSince describes what clients have noticed lately of an active fault, as a sentence that follows another one.
 func effectSince(s *Scene, b *FaultRecord) string {
-	var newest *Gap
-	for _, g := range s.Gaps {
-		if g.ToMS == 0 {
-			return "" // the missing leader has its own issue
-		}
-		if g.ClientsAffected && g.ToMS > max(b.FromMS, s.AtMS-resolvedIssueRetention-1) {
-			newest = &g
-		}
+	if slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.ToMS == 0 }) {
+		return "" // the missing leader has its own issue
 	}
+	newest := s.newestGap(func(g *Gap) bool { return g.ToMS > max(b.FromMS, s.AtMS-resolvedIssueRetention-1) })
 	switch {
 	case b.Errors > 0:
 		return fmt.Sprintf(" Clients got %s lately.", humanize.Count(b.Errors, "error"))
@@ -134,7 +129,7 @@ func recoveryIssues(s *Scene) []issue {
 	found := issue{rank: rankRecovered, headline: Headline{Severity: Healthy, Detail: handoversTo(s, back)}}
 	say, first := &found.headline, s.Node(back[0])
 	const purpose = "The balancer spreads the leaders over the nodes."
-	switch stop, ended := longestOutage(s, back); {
+	switch stop, ended := totalOutage(s, back); {
 	case len(ended) > 0:
 		say.Text = fmt.Sprintf("%s %s back.", humanize.List(ended), isOrAre(ended))
 		if stop.Outage != "" {
@@ -207,20 +202,20 @@ func membershipIssues(s *Scene) (out []issue) {
 	return out
 }
 
-// longestOutage returns the longest recent period in which no group had a leader, and the recovered nodes that were
+// totalOutage returns the newest recent period in which no group had a leader, and the recovered nodes that were
 // unavailable then. It returns no nodes if there was no such period.
-func longestOutage(s *Scene, back []string) (stop Gap, ended []string) {
-	for _, g := range s.Gaps {
-		if g.ClientsAffected && g.ToMS > 0 && s.AtMS-g.ToMS <= resolvedIssueRetention && g.ToMS-g.FromMS > stop.ToMS-stop.FromMS {
-			stop = g
+func totalOutage(s *Scene, back []string) (stop Gap, ended []string) {
+	first := s.newestGap(func(g *Gap) bool {
+		if s.AtMS-g.ToMS > resolvedIssueRetention {
+			return false
 		}
+		common, found := s.commonGap(g)
+		return found && common.ClientsAffected
+	})
+	if first == nil {
+		return Gap{}, nil
 	}
-	middle := (stop.FromMS + stop.ToMS) / 2
-	for _, group := range s.Groups {
-		if !slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Group == group.ID && g.FromMS <= middle && middle <= g.ToMS }) {
-			return Gap{}, nil
-		}
-	}
+	stop, _ = s.commonGap(first)
 	ended = slices.DeleteFunc(slices.Clone(back), func(id string) bool { return s.Node(id).SinceMS < stop.FromMS })
 	// An election stops an only group, too: that was not for want of nodes.
 	if !slices.ContainsFunc(ended, func(id string) bool { return s.Node(id).SinceMS <= stop.ToMS+maxReportDelay }) {
@@ -237,27 +232,29 @@ func lostLeadershipWhilePaused(s *Scene, id string) bool {
 		if err != nil || f.Kind != faultinject.Pause || b.Node != id || b.ToMS > 0 && b.ToMS < n.SinceMS-answerTimeout {
 			return false
 		}
-		return slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.PreviousLeader == id && g.ToMS > b.FromMS && g.ToMS < n.SinceMS })
+		return slices.ContainsFunc(s.Gaps, func(g Gap) bool {
+			return g.PreviousLeader == id && g.NextLeader != id && g.ToMS > b.FromMS && g.ToMS < n.SinceMS
+		})
 	})
 }
 
-// electionIssues reports elections that delayed clients although no node was lost.
-func electionIssues(s *Scene) (out []issue) {
-	if _, ended := longestOutage(s, recoveredNodes(s)); len(ended) > 0 {
+// electionIssues reports the newest gap, if it delayed clients.
+func electionIssues(s *Scene) []issue {
+	if _, ended := totalOutage(s, recoveredNodes(s)); len(ended) > 0 {
 		return nil // already reported
 	}
-	for _, g := range slices.Backward(s.Gaps) {
-		if g.ToMS == 0 || s.AtMS-g.ToMS > resolvedIssueRetention || !g.ClientsAffected {
-			continue
-		}
-		if n := s.Node(g.PreviousLeader); n != nil && n.State != Up {
-			continue // already reported
-		}
-		text := fmt.Sprintf("Group %d got a new leader %s ago.", g.Group, span(s.AtMS-g.ToMS)) + g.outageSentence()
-		out = append(out, issue{rank: rankPastElection, headline: Headline{Severity: Healthy, Text: text},
-			verified: g.Outage != "" && s.VerifiedSince(g.FromMS)})
+	g := s.newestGap(func(g *Gap) bool { return s.AtMS-g.ToMS <= resolvedIssueRetention && g.ClientsAffected })
+	// A lost node's issue has the newest outage already.
+	if g == nil || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State.UnavailableReason() != "" && n.SinceMS < g.ToMS }) {
+		return nil
 	}
-	return out
+	leader := "a new leader"
+	if g.NextLeader == g.PreviousLeader {
+		leader = "its leader back"
+	}
+	text := fmt.Sprintf("Group %d got %s %s ago.", g.Group, leader, span(s.AtMS-g.ToMS)) + g.outageSentence()
+	verified := g.Outage != "" && s.VerifiedSince(g.FromMS)
+	return []issue{{rank: rankPastElection, headline: Headline{Severity: Healthy, Text: text}, verified: verified}}
 }
 
 func migrationIssues(s *Scene) (out []issue) {

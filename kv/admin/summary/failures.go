@@ -113,14 +113,7 @@ func damageIssues(s *Scene) (out []issue) {
 }
 
 // countVoters counts the copies of a group that have votes.
-func countVoters(g *Group) (votes int) {
-	for _, r := range g.Replicas {
-		if r.Role != wire.RoleLearner {
-			votes++
-		}
-	}
-	return votes
-}
+func countVoters(g *Group) int { return len(g.voters()) }
 
 // leaderlessIssues reports groups without a leader. That state lasts if most of their nodes are unavailable.
 func leaderlessIssues(s *Scene) (out []issue) {
@@ -128,15 +121,16 @@ func leaderlessIssues(s *Scene) (out []issue) {
 	var away []string
 	var copies, missing int // of the last stuck group
 	staleReads := false
+	// One group shows that the nodes are really gone. The leaders of the others need a moment to notice that.
+	proven := slices.ContainsFunc(s.Groups, func(g Group) bool { return g.Leader == "" && len(missingVoters(s, &g))*2 >= countVoters(&g) })
 	for _, g := range s.Groups {
 		all += g.Slots
-		gone, votes := unavailableVoters(s, &g), countVoters(&g)
-		if g.Leader != "" {
-			if len(gone)*2 < votes || !allowsStaleReads(s) {
-				continue
-			}
-			staleReads = true
+		gone, votes := missingVoters(s, &g), countVoters(&g)
+		if g.Leader != "" && (len(gone)*2 < votes || !allowsStaleReads(s) && !proven) {
+			continue
 		}
+		hasRole := slices.ContainsFunc(g.Replicas, func(r Replica) bool { return r.Role == wire.RoleLeader })
+		staleReads = staleReads || hasRole && allowsStaleReads(s)
 		if len(s.DamagedOf(g.ID))*2 >= votes && votes > 0 {
 			continue // already reported
 		}
@@ -151,11 +145,14 @@ func leaderlessIssues(s *Scene) (out []issue) {
 		return out
 	}
 	what := outageText(slots, all, staleReads)
-	var silent, cut, why []string
+	var silent, cut, alone, why []string
 	for _, id := range away {
-		if n := s.Node(id); n != nil && n.State == CutOff {
+		switch n := s.Node(id); {
+		case n != nil && n.State == CutOff:
 			cut = append(cut, id)
-		} else {
+		case n != nil && n.Alone:
+			alone = append(alone, id)
+		default:
 			silent = append(silent, id)
 		}
 	}
@@ -170,6 +167,9 @@ func leaderlessIssues(s *Scene) (out []issue) {
 	if len(cut) > 0 {
 		why, result = append(why, humanize.List(cut)+" "+isOrAre(cut)+" cut off"), "so no majority is connected"
 	}
+	if len(alone) > 0 {
+		why, result = append(why, humanize.List(alone)+" "+hasOrHave(alone)+" no contact with another node"), "so no majority is connected"
+	}
 	say := Headline{Severity: Critical, Text: fmt.Sprintf("%s: %s, %s.", what, strings.Join(why, ", "), result)}
 	back := "one of them is"
 	if lacks := copies/2 + 1 - (copies - missing); lacks > 1 {
@@ -180,6 +180,9 @@ func leaderlessIssues(s *Scene) (out []issue) {
 		back = humanize.List(away) + " " + isOrAre(away)
 	}
 	say.Detail = "Service resumes when " + back + " back."
+	if len(alone) > 0 {
+		say.Detail = "Service resumes when a majority reconnects."
+	}
 	if s.hasLinkFault() {
 		say.Detail, say.Advice = "A network fault is active. Service resumes when a majority reconnects.", "raftkv fault heal"
 		return append(out, issue{rank: rankNoMajority, headline: say})
@@ -204,7 +207,8 @@ func electionIssue(s *Scene, group uint32, lacksVoters bool) issue {
 	case at < 0:
 		return issue{rank: rankNoLeader, headline: say}
 	case s.AtMS-s.Gaps[at].FromMS >= longGap:
-		say.Text = fmt.Sprintf("Group %d has had no leader for %s: an election is in progress.", group, span(s.AtMS-s.Gaps[at].FromMS))
+		length := s.Gaps[at].bound() + span(s.AtMS-s.Gaps[at].FromMS)
+		say.Text = fmt.Sprintf("Group %d has had no leader for %s: an election is in progress.", group, length)
 	}
 	return issue{rank: rankElection, headline: say}
 }
@@ -249,6 +253,15 @@ func unavailableVoters(s *Scene, g *Group) (away []string) {
 		}
 	}
 	return away
+}
+
+// missingVoters is unavailableVoters with those that reach no other node, unless the group lacks a majority even with them.
+func missingVoters(s *Scene, g *Group) []string {
+	away, voters := unavailableVoters(s, g), g.voters()
+	if len(away)*2 >= len(voters) || len(voters) == 1 {
+		return away
+	}
+	return slices.DeleteFunc(voters, func(id string) bool { return !slices.Contains(away, id) && !s.Node(id).Alone })
 }
 
 // lostNodeIssues reports unavailable nodes and the effect on clients.
@@ -297,21 +310,17 @@ func lostNodeIssues(s *Scene) (out []issue) {
 	return out
 }
 
-// effectOf describes the effect of a node's loss on its groups, as a sentence that follows another one, and names their new leaders.
-// final is false while that effect is being measured.
+// effectOf describes the newest outage since a node's loss, as a sentence that follows another one, and names the new leaders of its
+// groups. final is false while that outage is being measured.
 func effectOf(s *Scene, n *Node) (effect, successors string, final bool) {
-	var longest Gap
 	open, pending := false, false
 	heirs := map[string][]uint32{}
 	for _, g := range s.Gaps {
-		if g.PreviousLeader != n.ID || g.FromMS < n.SinceMS-3000 || g.FromMS > n.SinceMS+10_000 {
+		if g.ToMS > 0 && g.ToMS <= n.SinceMS {
 			continue
 		}
-		open, pending = open || g.ToMS == 0, pending || g.Outage == ""
-		if g.OutageMS > longest.OutageMS {
-			longest = g
-		}
-		if heir := s.Leader(g.Group); heir != "" {
+		open, pending = open || g.ToMS == 0 && g.PreviousLeader == n.ID, pending || g.Outage == ""
+		if heir := s.Leader(g.Group); heir != "" && g.PreviousLeader == n.ID && !slices.Contains(heirs[heir], g.Group) {
 			heirs[heir] = append(heirs[heir], g.Group)
 		}
 	}
@@ -320,17 +329,21 @@ func effectOf(s *Scene, n *Node) (effect, successors string, final bool) {
 			successors = strings.TrimSpace(fmt.Sprintf("%s %s now leads %s.", successors, other.ID, groupList(led)))
 		}
 	}
-	switch {
+	switch newest := s.newestGap(func(g *Gap) bool { return g.ToMS > n.SinceMS }); {
 	case open:
 		return " Not all its groups have a new leader yet.", successors, false
 	case pending:
 		return "", successors, false
-	case longest.OutageMS > 0:
-		return longest.outageSentence(), successors, true
+	case newest != nil && newest.PreviousLeader == n.ID:
+		return newest.outageSentence(), successors, true
+	case newest != nil:
+		return fmt.Sprintf(" Since then, group %d had no leader for %s.", newest.Group, newest.Outage), successors, true
 	case len(n.Leads) > 0:
 		return " It still thinks that it leads.", successors, false
 	case slices.ContainsFunc(s.Groups, func(g Group) bool { return g.Leader == "" }):
 		return "", successors, false
+	case n.SinceMS < s.AtMS-retention: // its gaps are forgotten
+		return "", successors, true
 	}
 	return " No group lost its leader.", successors, true // its own clients do notice
 }

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
+
+	"raftkv/kv/logs/leadership"
 )
 
-// Invariant: one outage has one figure. The bounds of a gap shift while the nodes' reports arrive, so it has no figure until they have
-// settled. Later reports, such as that of a leader that wakes up, do not change it. All texts and pictures use Gap.Outage.
+// Invariant: one gap has one figure. Its bounds shift while the nodes' reports arrive, so it has no figure until they have settled. Later
+// reports, such as that of a leader that wakes up, change it only if it was a lower bound. All texts and pictures use Gap.Outage.
 
 const (
 	// minGap is the shortest leaderless period that is shown. A leadership transfer takes less.
@@ -17,71 +18,118 @@ const (
 	longGap = 3000 // ms
 )
 
-// succession names a gap by the reigns before and after it.
-type succession struct{ previous, next reignID }
-
-// gaps lists the times in which a group had no leader, from what is known of reigns.
-func (c *Observer) gaps(now int64, reigns []Reign, groups []Group) []Gap {
-	out := []Gap{}
-	for i, r := range reigns {
-		if i+1 < len(reigns) && reigns[i+1].Group == r.Group {
-			next := reigns[i+1]
-			if gap := c.gapBetween(now, r, next); gap.ToMS-gap.FromMS >= minGap {
-				end := fmt.Sprintf("%s is elected in term %d and answers", next.Node, next.Term)
-				out = append(out, c.withTimeline(gap, end))
-			}
-			continue
-		}
-		leaderless := slices.ContainsFunc(groups, func(g Group) bool { return g.ID == r.Group && g.Leader == "" })
-		if leaderless && r.ToMS > 0 && now-r.ToMS >= minGap {
-			out = append(out, c.withTimeline(Gap{Group: r.Group, FromMS: r.ToMS, PreviousLeader: r.Node}, ""))
+// addLeaderships sets the reigns and gaps of a scene. It clears the leader of a group that has only not noticed its end yet.
+func (c *Observer) addLeaderships(s *Scene, groups []Group) {
+	s.Reigns, s.Gaps = []Reign{}, []Gap{}
+	for g := range groups {
+		terms := append(c.termsOf(groups[g].ID), nil)
+		for i, t := range terms[:len(terms)-1] {
+			c.addTerm(s, &groups[g], t, terms[i+1])
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Gap) int { return cmp.Compare(a.FromMS, b.FromMS) })
-	measureOutages(now, out)
-	return out
+	slices.SortStableFunc(s.Gaps, func(a, b Gap) int { return cmp.Compare(a.FromMS, b.FromMS) })
 }
 
-// gapBetween returns the time between two reigns. It settles when the new leader has reported its last contact with the old one and
-// the other nodes have had time to report, or when that report is overdue.
-func (c *Observer) gapBetween(now int64, previous, next Reign) Gap {
-	id := succession{reignID{previous.Group, previous.Term}, reignID{next.Group, next.Term}}
-	if gap, ok := c.settledGaps[id]; ok {
-		return gap
+// addTerm adds a leadership, and the gap until the next one, which may be nil. It forgets a leadership that is too old.
+func (c *Observer) addTerm(s *Scene, g *Group, t, next *term) {
+	if next != nil && next.from < s.AtMS-retention {
+		delete(c.terms, t.termID)
+		return
 	}
-	gap := Gap{Group: next.Group, FromMS: previous.ToMS, ToMS: next.FromMS, PreviousLeader: previous.Node}
-	_, reported := c.lastContact[id.next]
-	gap.settled = reported && now-gap.ToMS >= stepReportDelay || now-gap.ToMS >= int64(pollTimeout/time.Millisecond)
-	if gap.settled && gap.ToMS-gap.FromMS >= minGap {
-		c.settledGaps[id] = gap
+	end, interruptions := c.resolve(t, next, g.voters())
+	reign := Reign{Group: g.ID, Node: t.node, Term: t.term, FromMS: t.from}
+	for _, stall := range interruptions {
+		reign.ToMS = stall.Begin.NotAfter
+		s.Reigns = append(s.Reigns, reign)
+		c.addGap(s, t, t, stall, s.AtMS-stall.To >= stepReportDelay)
+		reign.FromMS, reign.ToMS = stall.To, 0
 	}
-	return gap
-}
-
-// measureOutages gives each gap the duration of the longest gap of its outage, once all of them have settled.
-func measureOutages(now int64, gaps []Gap) {
-	for i := range gaps {
-		longest, settled := int64(0), true
-		for j := range gaps {
-			if i == j || sameOutage(now, &gaps[i], &gaps[j]) {
-				longest, settled = max(longest, gaps[j].ToMS-gaps[j].FromMS), settled && gaps[j].settled
-			}
+	if end.NotAfter != leadership.Never {
+		reign.ToMS = end.NotAfter
+		if g.Term == t.term {
+			g.Leader = ""
 		}
-		if settled {
-			gaps[i].SetOutage(longest)
+	}
+	s.Reigns = append(s.Reigns, reign)
+	switch {
+	case next != nil:
+		// The new leader has reported, and the others have had time to. Or its report is overdue.
+		settled := next.served && s.AtMS-next.from >= stepReportDelay || s.AtMS-next.from >= pollTimeout.Milliseconds()
+		if settled && isExact(end) && next.from-end.NotAfter >= minGap {
+			t.final = &end
 		}
+		c.addGap(s, t, next, leadership.Period{Begin: end, To: next.from}, settled)
+	case g.Leader == "":
+		c.addGap(s, t, nil, leadership.Period{Begin: end, To: s.AtMS}, false)
 	}
 }
 
-// sameOutage reports whether two gaps overlap and have lost the same leader, or share most of their time.
-func sameOutage(now int64, a, b *Gap) bool {
-	aTo, bTo := cmp.Or(a.ToMS, now), cmp.Or(b.ToMS, now)
-	shared := min(aTo, bTo) - max(a.FromMS, b.FromMS)
-	return shared > 0 && a.PreviousLeader == b.PreviousLeader || 2*shared > max(aTo-a.FromMS, bTo-b.FromMS)
+func isExact(m leadership.Moment) bool { return m.NotBefore >= m.NotAfter-exactWithin }
+
+// addGap adds a period between two leaders unless it is too short. Without next, it goes on.
+func (c *Observer) addGap(s *Scene, previous, next *term, p leadership.Period, settled bool) {
+	if p.Begin.NotAfter > p.To-minGap {
+		return
+	}
+	gap := Gap{Group: previous.group, FromMS: p.Begin.NotAfter, PreviousLeader: previous.node, AtLeast: !isExact(p.Begin)}
+	end := ""
+	if next != nil {
+		gap.ToMS, gap.NextLeader, end = p.To, next.node, fmt.Sprintf("%s is elected in term %d", next.node, next.term)
+	}
+	if next == previous {
+		end = next.node + " runs again"
+	} else if next != nil && next.served {
+		end += " and answers"
+	}
+	if settled {
+		gap.SetOutage(gap.ToMS - gap.FromMS)
+	}
+	s.Gaps = append(s.Gaps, c.withTimeline(gap, end))
 }
 
-// SetOutage sets the final figure of the gap's outage.
-func (g *Gap) SetOutage(ms int64) { g.OutageMS, g.Outage = ms, lasted(ms) }
+// newestGap returns the gap that has ended last among the chosen ones, or nil.
+func (s *Scene) newestGap(chosen func(*Gap) bool) (newest *Gap) {
+	for i := range s.Gaps {
+		if g := &s.Gaps[i]; g.ToMS > 0 && chosen(g) && (newest == nil || g.ToMS >= newest.ToMS) {
+			newest = g
+		}
+	}
+	return newest
+}
+
+// commonGap returns the part of a gap in which no other group had a leader either. It has a figure once all those gaps have one.
+func (s *Scene) commonGap(first *Gap) (common Gap, found bool) {
+	common, settled := *first, true
+	for _, group := range s.Groups {
+		at := slices.IndexFunc(s.Gaps, func(g Gap) bool {
+			return g.Group == group.ID && g.FromMS <= first.ToMS-minGap && (g.ToMS == 0 || g.ToMS >= first.ToMS)
+		})
+		if at < 0 {
+			return Gap{}, false
+		}
+		g := &s.Gaps[at]
+		if g.FromMS > common.FromMS {
+			common.FromMS, common.AtLeast = g.FromMS, g.AtLeast
+		}
+		settled, common.ClientsAffected = settled && g.Outage != "", common.ClientsAffected || g.ClientsAffected
+	}
+	common.Outage = ""
+	if settled {
+		common.SetOutage(common.ToMS - common.FromMS)
+	}
+	return common, true
+}
+
+// SetOutage sets the final figure of the gap.
+func (g *Gap) SetOutage(ms int64) { g.OutageMS, g.Outage = ms, g.bound()+lasted(ms) }
+
+// bound returns the words that make a length of the gap true.
+func (g *Gap) bound() string {
+	if g.AtLeast {
+		return "at least "
+	}
+	return ""
+}
 
 // outageSentence tells the final figure, as a sentence that follows another one. It is empty until then.
 func (g *Gap) outageSentence() string {
@@ -100,7 +148,11 @@ func (c *Observer) withTimeline(g Gap, end string) Gap {
 			g.Timeline = append(g.Timeline, GapEvent{b.FromMS, b.Text})
 		}
 	}
-	g.Timeline = append(g.Timeline, GapEvent{g.FromMS, fmt.Sprintf("last contact with %s, which led group %d", g.PreviousLeader, g.Group)})
+	lost := fmt.Sprintf("last contact with %s, which led group %d", g.PreviousLeader, g.Group)
+	if g.AtLeast {
+		lost += ", or earlier"
+	}
+	g.Timeline = append(g.Timeline, GapEvent{g.FromMS, lost})
 	if end != "" {
 		g.Timeline = append(g.Timeline, GapEvent{g.ToMS, end})
 	}

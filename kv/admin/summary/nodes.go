@@ -144,25 +144,44 @@ func (c *Observer) stateOf(n *node, now int64) State {
 	return Up
 }
 
-// knowsNoLeader reports whether the node knows the leader of none of its groups.
+// knowsNoLeader reports whether the node has not yet known a leader of any of its groups.
 func (n *node) knowsNoLeader() bool {
-	return len(n.past.Groups) > 0 && !slices.ContainsFunc(n.past.Groups, func(g wire.PastGroup) bool { return g.Leader != "" })
+	return len(n.past.Groups) > 0 && len(n.past.Leaders) == 0 &&
+		!slices.ContainsFunc(n.past.Groups, func(g wire.PastGroup) bool { return g.Leader != "" })
 }
 
-// isCutOff reports whether a node answers the observer but has no contact, in either direction, with any other node
-// that does.
-func (c *Observer) isCutOff(n *node, now int64) bool {
-	others := 0
+// campaigns reports whether the node asks for votes. Two followers may otherwise have no contact because they need none.
+func (n *node) campaigns() bool {
+	return slices.ContainsFunc(n.past.Groups, func(g wire.PastGroup) bool { return g.Role == wire.RoleCandidate })
+}
+
+// answeringBesides lists the other nodes that answer the observer.
+func (c *Observer) answeringBesides(n *node, now int64) (others []*node) {
 	for _, other := range c.nodes {
-		if other == n || other.gone || other.loading || other.answeredAt == 0 || other.pendingSince > 0 && now-other.pendingSince > stepReportDelay {
-			continue
-		}
-		others++
-		if n.inContactWith(other.id) || other.inContactWith(n.id) {
-			return false
+		overdue := other.pendingSince > 0 && now-other.pendingSince > stepReportDelay
+		if other != n && !other.gone && !other.loading && other.answeredAt > 0 && !overdue {
+			others = append(others, other)
 		}
 	}
-	return others > 0 && n.past.UptimeMS > peerTimeout
+	return others
+}
+
+// reachesAny reports whether a node has contact, in either direction, with one of some nodes.
+func (n *node) reachesAny(others []*node) bool {
+	return slices.ContainsFunc(others, func(other *node) bool { return n.inContactWith(other.id) || other.inContactWith(n.id) })
+}
+
+// isAlone reports whether a node answers the observer but has no contact with any other node that does.
+func (c *Observer) isAlone(n *node, now int64) bool {
+	others := c.answeringBesides(n, now)
+	return len(others) > 0 && !n.reachesAny(others) && n.past.UptimeMS > peerTimeout
+}
+
+// isCutOff reports whether a node is alone while other nodes reach each other, or has been alone ever since. Of two nodes without
+// contact, either may have the fault.
+func (c *Observer) isCutOff(n *node, now int64) bool {
+	others := c.answeringBesides(n, now)
+	return c.isAlone(n, now) && (n.state == CutOff || slices.ContainsFunc(others, func(other *node) bool { return other.reachesAny(others) }))
 }
 
 // lastContactWith returns the last time that any node had a message from this node, or 0.
@@ -187,7 +206,7 @@ func (c *Observer) lacksUsers(id string) bool {
 	return false
 }
 
-func (c *Observer) listNodes(groups []Group) []Node {
+func (c *Observer) listNodes(now int64, groups []Group) []Node {
 	out := []Node{}
 	for _, id := range slices.Sorted(maps.Keys(c.nodes)) {
 		n := c.nodes[id]
@@ -202,7 +221,7 @@ func (c *Observer) listNodes(groups []Group) []Node {
 		switch {
 		case n.is(Up, Starting, CutOff):
 			is.Problem, is.Unsafe, is.Damaged = n.past.Problem, n.past.Unsafe, n.past.Damaged
-			is.Problems = n.past.Problems
+			is.Problems, is.Alone = n.past.Problems, !n.indirect && n.campaigns() && c.isAlone(n, now)
 			is.Degraded, is.Version = n.past.Degraded, n.status.Version
 		case n.state == Dead:
 			is.ExitReason = n.howEnded()

@@ -22,9 +22,7 @@ type Observer struct {
 	sawIndirect       bool                      // a node that was up could not be asked from here
 	commits           map[uint32][]commitSample // by group, oldest first
 	watching          bool                      // a status was recorded since polling began, so the next one shows changes
-	reigns            map[reignID]Reign
-	lastContact       map[reignID]int64 // with the leader that preceded each reign that its node has reported; 0: unknown
-	settledGaps       map[succession]Gap
+	terms             map[termID]*term
 	handovers         map[uint32]handover // by group
 	faultHistory      []FaultRecord
 	shardMap          shard.Map // the intended placement of replicas
@@ -42,16 +40,12 @@ type Observer struct {
 	hot     wire.HotStatus // the last one
 }
 
-// reignID names a reign: a term has one leader.
-type reignID struct {
-	group uint32
-	term  uint64
-}
-
 // NewObserver returns an empty Observer.
 func NewObserver() *Observer {
-	return &Observer{nodes: make(map[string]*node), reigns: make(map[reignID]Reign), lastContact: make(map[reignID]int64), steps: newSteps(),
-		commits: make(map[uint32][]commitSample), settledGaps: make(map[succession]Gap), handovers: make(map[uint32]handover)}
+	return &Observer{
+		nodes: make(map[string]*node), terms: make(map[termID]*term), steps: newSteps(),
+		commits: make(map[uint32][]commitSample), handovers: make(map[uint32]handover),
+	}
 }
 
 // RecordStatus records a cluster-wide status that was requested at the given time.
@@ -79,33 +73,8 @@ func (c *Observer) RecordAnswer(id string, asked, now int64, past wire.Past) {
 	if n == nil {
 		return // it was removed
 	}
-	ended := now
-	if n.answeredAt > 0 && past.UptimeMS < now-n.answeredAt { // it has restarted since its last answer
-		ended = n.answeredAt
-	}
 	n.recordAnswer(asked, now, past)
-	for _, r := range past.Reigns {
-		if r.Group == shard.Controller {
-			continue
-		}
-		at := reignID{r.Group, r.Term}
-		reign := Reign{Group: r.Group, Node: id, Term: r.Term, FromMS: n.toLocalTime(r.FromMS)}
-		if r.ToMS > 0 {
-			reign.ToMS = n.toLocalTime(r.ToMS)
-		}
-		c.reigns[at] = reign
-		c.lastContact[at] = 0
-		if r.HeardMS > 0 {
-			c.lastContact[at] = n.toLocalTime(r.HeardMS)
-		}
-	}
-	for at, r := range c.reigns {
-		over := !slices.ContainsFunc(past.Reigns, func(p wire.PastReign) bool { return p.Group == at.group && p.Term == at.term })
-		if r.Node == id && r.ToMS == 0 && over && r.FromMS < now-maxReportDelay {
-			r.ToMS = max(r.FromMS, ended)
-			c.reigns[at] = r
-		}
-	}
+	c.recordTerms(n)
 	c.steps.add(id, n, past.Steps)
 }
 
@@ -200,10 +169,7 @@ func (c *Observer) RecordEvent(e wire.Event) {
 		return
 	}
 	// The leader's own report of its reign is more exact, but the leader may be dead by now.
-	at := reignID{e.Group, e.Term}
-	if _, known := c.reigns[at]; !known {
-		c.reigns[at] = Reign{Group: e.Group, Node: e.Node, Term: e.Term, FromMS: e.Time.UnixMilli()}
-	}
+	c.termOf(termID{e.Group, e.Term}, e.Node, e.Time.UnixMilli()).announced = true
 }
 
 // RecordTraffic records the state of the test load. A violation is shown only once the faults of that moment are known,
@@ -222,9 +188,13 @@ func (c *Observer) Scene(now int64) Scene {
 	out := Scene{AtMS: now, Traffic: c.traffic, Steps: []Step{}, Events: []Event{}, Buttons: []Button{}}
 	c.updateFaults(now)
 	c.updateNodeStates(now)
+	for _, t := range c.terms {
+		c.recordAbsence(t, now)
+	}
 	all := c.groups(now)
+	c.addLeaderships(&out, all)
 	out.Groups = slices.DeleteFunc(slices.Clone(all), func(g Group) bool { return g.ID == shard.Controller })
-	out.Nodes = c.listNodes(out.Groups)
+	out.Nodes = c.listNodes(now, out.Groups)
 	out.Status = c.status
 	out.Status.Groups = slices.Clone(c.status.Groups)
 	for i := range all {
@@ -234,8 +204,6 @@ func (c *Observer) Scene(now int64) Scene {
 	c.attributeLocalReads(&out)
 	out.Links = c.links()
 	out.FaultTolerance = c.faultTolerance(&out)
-	out.Reigns = c.listReigns()
-	out.Gaps = c.gaps(now, out.Reigns, out.Groups)
 	out.Faults = append([]FaultRecord{}, c.faultHistory...)
 	for i := range out.Faults {
 		if b := &out.Faults[i]; b.ToMS == 0 {
@@ -279,55 +247,11 @@ func (c *Observer) Updates(since Cursor) ([]Step, []Event, Cursor) {
 // prune drops what is too old to be shown.
 func (c *Observer) prune(now int64) {
 	old := now - retention
-	maps.DeleteFunc(c.reigns, func(_ reignID, r Reign) bool { return r.ToMS > 0 && r.ToMS < old })
-	maps.DeleteFunc(c.lastContact, func(id reignID, _ int64) bool { _, known := c.reigns[id]; return !known })
-	maps.DeleteFunc(c.settledGaps, func(id succession, _ Gap) bool { _, known := c.reigns[id.previous]; return !known })
+	maps.DeleteFunc(c.terms, func(id termID, t *term) bool { return t.from < old && c.status.Group(id.group) == nil })
 	c.faultHistory = slices.DeleteFunc(c.faultHistory, func(b FaultRecord) bool { return b.ToMS > 0 && b.ToMS < old })
 	c.recentMoves = slices.DeleteFunc(c.recentMoves, func(m RecentMove) bool { return m.AtMS < now-resolvedIssueRetention })
 	c.load.Columns = slices.DeleteFunc(c.load.Columns, func(h HeatColumn) bool { return h.AtMS < old })
 	c.steps.prune(old)
-}
-
-// listReigns returns the sorted reigns. A reign whose leader could not report its end ends when the group's next reign
-// begins.
-func (c *Observer) listReigns() []Reign {
-	list := slices.SortedFunc(maps.Values(c.reigns), func(a, b Reign) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Term, b.Term))
-	})
-	for i := range list {
-		r := &list[i]
-		if leader := c.nodes[r.Node]; r.ToMS == 0 && leader != nil && !leader.is(Up, Starting, CutOff) {
-			r.ToMS = max(r.FromMS, leader.since)
-		} else if r.ToMS == 0 && leader != nil && leader.loading {
-			r.ToMS = max(r.FromMS, cmp.Or(leader.answeredAt, c.lastContactWith(r.Node)))
-		}
-		if i+1 == len(list) || list[i+1].Group != r.Group {
-			continue
-		}
-		if lost := c.leaderLostAt(list[i+1]); r.ToMS == 0 || r.ToMS > list[i+1].FromMS || lost < list[i+1].FromMS && c.endsAtLastContact(r, lost) {
-			r.ToMS = max(r.FromMS, lost)
-		}
-	}
-	return list
-}
-
-// endsAtLastContact reports whether the successor's last contact is the better estimate for the end of a reign. The
-// observer's last poll of the leader precedes it slightly, and a partitioned leader steps down some time after it.
-func (c *Observer) endsAtLastContact(r *Reign, heard int64) bool {
-	if heard >= r.ToMS {
-		return heard-r.ToMS <= stepReportDelay
-	}
-	return slices.ContainsFunc(c.faultHistory, func(b FaultRecord) bool {
-		return b.Node == r.Node && b.FromMS <= r.ToMS && b.FromMS > heard-maxReportDelay && b.FromMS < heard+maxReportDelay
-	})
-}
-
-// leaderLostAt returns when the leader that preceded a reign was lost.
-func (c *Observer) leaderLostAt(next Reign) int64 {
-	if heard := c.lastContact[reignID{next.Group, next.Term}]; heard > 0 && heard < next.FromMS {
-		return heard
-	}
-	return next.FromMS
 }
 
 // groups lists the groups of the status in its order, as the newest leader knows them.
@@ -394,22 +318,6 @@ func (c *Observer) justLostQuorum(g *Group) bool {
 	}
 	leader := c.nodes[g.Leader]
 	return leader != nil && dead*2 > len(g.Replicas) && leader.answeredAt < last+maxReportDelay
-}
-
-// announcedLeader returns a group's newest leader if an event has announced it before the node itself reported it.
-func (c *Observer) announcedLeader(group uint32) (leader string, term uint64) {
-	var newest Reign
-	for at, r := range c.reigns {
-		if at.group == group && at.term >= newest.Term {
-			newest = r
-		}
-	}
-	n := c.nodes[newest.Node]
-	told := func(r wire.PastReign) bool { return r.Group == group && r.Term == newest.Term }
-	if newest.ToMS > 0 || n == nil || !n.is(Up) || slices.ContainsFunc(n.past.Reigns, told) {
-		return "", 0
-	}
-	return newest.Node, newest.Term
 }
 
 // replicas lists a group's, and those that the shard map has besides.

@@ -109,7 +109,7 @@ const (
 	Up           State = "up"
 	Dead         State = "dead"    // nothing listens there, or its process has ended
 	Unresponsive State = "silent"  // it accepts connections but does not answer
-	CutOff       State = "cut off" // it answers us, and no other node
+	CutOff       State = "cut off" // it answers us, but none of the other nodes, which reach each other
 	Starting     State = "starts"
 )
 
@@ -150,6 +150,8 @@ type Node struct {
 	// Lagging are the groups whose copy on it lacks entries older than maxLag, and Lacks counts the entries that these copies lack.
 	Lagging []uint32 `json:"-"`
 	Lacks   uint64   `json:"-"`
+	// Alone is set if it asks for votes, but has no contact with any node that answers us. It need not be the one that is CutOff.
+	Alone bool `json:"-"`
 	// CatchingUp is set if it lags, or still lacks entries that were committed when it was first seen Up.
 	CatchingUp bool `json:"-"`
 	// LacksUsers is set if the node has missed a change of the ACL users, and therefore admits none.
@@ -229,16 +231,15 @@ type FaultRecord struct {
 type Gap struct {
 	Group           uint32     `json:"group"`
 	FromMS          int64      `json:"from_ms"`
-	ToMS            int64      `json:"to_ms,omitempty"` // 0: it goes on
-	ClientsAffected bool       `json:"felt"`            // clients were sending commands
-	PreviousLeader  string     `json:"lost"`            // may be empty
-	Timeline        []GapEvent `json:"story"`           // leader lost, election, first answer
-	// Outage is the time without a leader for people, such as "0.42 s", and OutageMS its value. Simultaneous gaps of several groups
-	// have that of the longest one. Both are empty until the figure is final.
+	ToMS            int64      `json:"to_ms,omitempty"`    // 0: it goes on
+	ClientsAffected bool       `json:"felt"`               // clients were answered shortly before it
+	PreviousLeader  string     `json:"lost"`               // may be empty
+	Timeline        []GapEvent `json:"story"`              // leader lost, election, first answer
+	NextLeader      string     `json:"next,omitempty"`     // empty while it goes on
+	AtLeast         bool       `json:"at_least,omitempty"` // it may have begun well before FromMS
+	// Outage is its length for people, such as "0.42 s" or "at least 3.1 s", and OutageMS its value. Both are empty until it has settled.
 	Outage   string `json:"outage,omitempty"`
 	OutageMS int64  `json:"outage_ms,omitempty"`
-
-	settled bool // FromMS and ToMS will not change
 }
 
 // GapEvent is one event during a gap.

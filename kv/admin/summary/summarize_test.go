@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,10 +22,14 @@ type fakeCluster struct {
 	ended    wire.ExitKind // how, if anybody knows
 	silent   map[string]bool
 	cut      map[string]bool
+	cutAt    int64             // without a fault
 	leaders  map[uint32]string // empty: nobody
 	terms    map[uint32]uint64
 	reigns   map[string][]wire.PastReign
-	since    map[string]int64 // when each node started
+	over     []wire.PastLeader           // on the clock of the observer
+	stalls   map[string][]wire.PastStall // likewise
+	spoke    map[string]int64            // when each node last sent a message
+	since    map[string]int64            // when each node started
 	behind   map[string]uint64
 	problems map[string][]wire.Problem
 	degraded map[string]string
@@ -42,7 +47,7 @@ func newFakeCluster() *fakeCluster {
 		Observer: NewObserver(), ended: wire.Crashed, now: began, skew: map[string]int64{"n2": 7_000, "n3": -90_000},
 		gone: map[string]bool{}, silent: map[string]bool{}, cut: map[string]bool{}, leaders: map[uint32]string{}, terms: map[uint32]uint64{},
 		reigns: map[string][]wire.PastReign{}, since: map[string]int64{"n1": began - 60_000, "n2": began - 60_000, "n3": began - 60_000},
-		behind: map[string]uint64{}, problems: map[string][]wire.Problem{},
+		spoke: map[string]int64{}, behind: map[string]uint64{}, problems: map[string][]wire.Problem{},
 	}
 	for g, n := range []string{"n1", "n2", "n3"} {
 		a.lead(uint32(g+1), n, 0)
@@ -55,6 +60,9 @@ func (a *fakeCluster) lead(group uint32, node string, lost int64) {
 	if old := a.leaders[group]; old != "" {
 		list := a.reigns[old]
 		list[len(list)-1].ToMS = a.now - lost - a.skew[old]
+		a.over = append(a.over, wire.PastLeader{Group: group, Term: a.terms[group], Node: old, ToMS: a.now - lost, ContactMS: a.now - lost,
+			FromMS: list[len(list)-1].FromMS + a.skew[old]})
+		a.spoke[old] = max(a.spoke[old], a.now-lost)
 	}
 	a.terms[group]++
 	a.leaders[group] = node
@@ -86,6 +94,7 @@ func (a *fakeCluster) pass(ms int64) Headline {
 			case a.silent[id]:
 				a.RecordRequest(id, a.now)
 			default:
+				a.spoke[id] = a.now
 				a.RecordAnswer(id, a.now-2, a.now, a.past(id))
 			}
 		}
@@ -114,11 +123,23 @@ func (a *fakeCluster) past(id string) wire.Past {
 	clock := a.now - a.skew[id]
 	p := wire.Past{Node: id, NowMS: clock, UptimeMS: a.now - a.since[id], StepMS: stepMS, Reigns: a.reigns[id]}
 	p.Problems, p.Damaged = a.problems[id], a.damaged[id]
+	for _, l := range a.over {
+		if l.ToMS > a.since[id] {
+			l.FromMS, l.ToMS, l.ContactMS = l.FromMS-a.skew[id], l.ToMS-a.skew[id], l.ContactMS-a.skew[id]
+			p.Leaders = append(p.Leaders, l)
+		}
+	}
+	for _, s := range a.stalls[id] {
+		p.Stalls = append(p.Stalls, wire.PastStall{RanMS: s.RanMS - a.skew[id], FromMS: s.FromMS - a.skew[id], ToMS: s.ToMS - a.skew[id]})
+	}
 	p.Degraded = a.degraded[id]
 	p.Faults = append([]wire.FaultStatus{}, a.faults...)
 	step := wire.PastStep{AtMS: clock - stepMS, Groups: map[uint32]uint32{}}
 	for g := uint32(1); g <= 3; g++ {
 		is := wire.PastGroup{ID: g, Term: a.terms[g], Leader: a.leaders[g], Last: 1000 - a.behind[id], Commit: 1000 - a.behind[id], Role: wire.RoleFollower}
+		if a.leaders[g] == "" {
+			is.Role = wire.RoleCandidate
+		}
 		if a.leaders[g] == id {
 			is.Serving, is.Role = true, wire.RoleLeader
 			if !a.quiet {
@@ -135,10 +156,13 @@ func (a *fakeCluster) past(id string) wire.Past {
 		if other != id {
 			peer := wire.PastPeer{Node: other, HeardMS: 50}
 			if a.gone[other] || a.silent[other] {
-				peer.HeardMS = 60_000
+				peer.HeardMS = a.now - cmp.Or(a.spoke[other], began-60_000)
 			}
 			if a.cut[other] || a.cut[id] {
-				peer.HeardMS = a.now - a.faults[0].StartedMS
+				peer.HeardMS = a.now - a.cutAt
+				if len(a.faults) > 0 {
+					peer.HeardMS = a.now - a.faults[0].StartedMS
+				}
 			}
 			p.Peers = append(p.Peers, peer)
 		}
@@ -247,15 +271,23 @@ func TestSummarize(t *testing.T) {
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "isolate n1", StartedMS: a.now}}
 			a.leaders = map[uint32]string{}
 			return a.pass(6000)
-		}, Critical, "Nothing can be written or read: n2 is not responding, n1 and n3 are cut off, so no majority is connected.",
+		}, Critical, "Nothing can be written or read: n2 is not responding, n1 is cut off, so no majority is connected.",
 			"A network fault is active. Service resumes when a majority reconnects.", "raftkv fault heal"},
+		"one is dead, and the link of the others fails without a fault": {func(a *fakeCluster) Headline {
+			a.pass(5000)
+			a.gone["n2"], a.leaders = true, map[uint32]string{}
+			a.pass(1000)
+			a.cut["n1"], a.cutAt = true, a.now
+			return a.pass(6000)
+		}, Critical, "Nothing can be written or read: n2 is not responding, n1 and n3 have no contact with another node, " +
+			"so no majority is connected.", "Service resumes when a majority reconnects.", "raftkv node start n2"},
 		"leaders without a majority go on, because a rule is off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
 			a.faults = []wire.FaultStatus{{ID: "f1", Fault: "isolate n1 breaking stale-reads", StartedMS: a.now}}
 			a.leaders = map[uint32]string{1: "n1", 2: "n1", 3: "n3"}
 			return a.pass(6000)
-		}, Critical, "No key can be written, and reads may be stale: n2 is not responding, n1 and n3 are cut off, so no majority is connected.",
+		}, Critical, "No key can be written, and reads may be stale: n2 is not responding, n1 is cut off, so no majority is connected.",
 			"A network fault is active. Service resumes when a majority reconnects.", "raftkv fault heal"},
 		"back again": {func(a *fakeCluster) Headline {
 			a.pass(5000)

@@ -48,6 +48,13 @@ func isOrAre(names []string) string {
 	return "are"
 }
 
+func hasOrHave(names []string) string {
+	if len(names) == 1 {
+		return "has"
+	}
+	return "have"
+}
+
 // FaultToleranceText says how many more nodes may die while all keys are served; see shard.Map.MayDie.
 func FaultToleranceText(nodes int) string {
 	switch nodes {

@@ -3,7 +3,9 @@
 //
 // # What the page claims
 //
-//   - The time without a leader appears once the nodes have reported it; clients may wait longer, until they retry.
+//   - The time without a leader appears once the nodes have reported it, for each group by itself. The sentence on top gives the
+//     newest one. Clients may wait longer, until they retry.
+//   - A node is "cut off" if a fault isolates it, or if it reaches none of the other nodes while those reach each other.
 //   - The sentence on top adds "Nothing was lost" only if the test clients ran before the failure, have read their keys again and got no
 //     wrong answer, and no safety rule was off.
 //   - A copy is "catching up" if it lacks an entry that was committed 3 s ago.

@@ -12,7 +12,6 @@ type handler struct {
 	opts    Options
 	guard   crossorigin.Guard
 	streams chan struct{} // a semaphore for open streams
-	peers   peers
 }
 
 // New returns what answers GET / and all below /page/.

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"raftkv/kv"
-	"raftkv/kv/admin/summary"
 )
 
 func TestActions(t *testing.T) {
@@ -91,10 +90,11 @@ func TestFiles(t *testing.T) {
 
 // A page may ask the neighbours of its node whether they live, and nobody else.
 func TestNeighboursInThePolicy(t *testing.T) {
-	s := &fakeBackend{follow: func(_ context.Context, show func(*summary.Scene) error) error {
-		return show(&summary.Scene{Nodes: []summary.Node{{HTTP: "127.0.0.1:8002"}, {HTTP: "raft-3.example:80"}, {HTTP: "evil; script-src *"}}})
-	}}
-	policy := ask(t, New(s, Options{Node: "n1"}), "GET", "/", "").Header().Get("Content-Security-Policy")
+	s := new(fakeBackend) // the page does not wait for a scene
+	peers := func(context.Context) []string {
+		return []string{"127.0.0.1:8002", "raft-3.example:80", "evil; script-src *"}
+	}
+	policy := ask(t, New(s, Options{Node: "n1", Peers: peers}), "GET", "/", "").Header().Get("Content-Security-Policy")
 	if !strings.Contains(policy, "connect-src 'self' http://127.0.0.1:8002 https://127.0.0.1:8002 http://raft-3.example:80 https://raft-3.example:80;") || strings.Contains(policy, "evil") {
 		t.Errorf("the policy is %q", policy)
 	}

@@ -11,6 +11,8 @@ type Options struct {
 	// Node is the id of the node that serves the page. All its neighbours then do, too: a page
 	// that loses its node goes on at another one. Empty: a program beside the cluster serves it.
 	Node string
+	// Peers returns the HTTP addresses of those neighbours, without waiting for any of them. It may be nil.
+	Peers func(context.Context) []string
 	// Names are the host names of this server, besides localhost and IP addresses. Requests for
 	// another host are refused: its name could be one that a foreign page made point here.
 	Names []string

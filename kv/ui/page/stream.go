@@ -54,7 +54,6 @@ func (h *handler) scene(w http.ResponseWriter, r *http.Request) {
 	scenes, ended := make(chan []byte), make(chan error, 1)
 	stop := timing.Background(r.Context(), func(ctx context.Context) {
 		ended <- h.backend.Follow(ctx, func(now *summary.Scene) error {
-			h.peers.note(now.Nodes)
 			text, err := json.Marshal(now) // here: the scene is the backend's
 			if err != nil {
 				return err

@@ -1,6 +1,7 @@
 // A recorded run: the same page, with a slider for the time.
 import { complete } from '../base/scene.js';
 import { known, latencyOf, merge, changed } from '../base/store.js';
+import { faultsOf, gapsOf, holesOf } from '../base/recorded.js';
 import { onFrame } from '../base/frames.js';
 
 // recording returns the element that holds a run, if this document is one.
@@ -15,9 +16,10 @@ export async function replay(element) {
   known.films = scenes.flatMap(s => s.films ?? []);
   known.events = [...new Map(scenes.flatMap(s => s.events).map(e => [e.id, e])).values()];
   // It begins shortly before the first trouble: that is why one saves a run.
-  const trouble = scenes.at(-1).broken.find(b => b.from_ms > from)?.from_ms ?? from;
-  known.replay = { from, to, at: from, plays: true, speed: 1, scenes };
-  known.replay.elections = new Set(known.films.filter(f => scenes.at(-1).gaps.some(g => g.group === f.group && Math.abs(g.from_ms - f.from_ms) < 1000)));
+  const [faults, gaps] = [faultsOf(scenes), gapsOf(scenes)];
+  const trouble = faults.find(b => b.from_ms > from)?.from_ms ?? from;
+  known.replay = { from, to, at: from, plays: true, speed: 1, scenes, faults, gaps, holes: holesOf(scenes) };
+  known.replay.elections = new Set(known.films.filter(f => gaps.some(g => g.group === f.group && Math.abs(g.from_ms - f.from_ms) < 1000)));
   seek(Math.max(from, trouble - 5000));
   let last = performance.now();
   onFrame(t => {
@@ -45,8 +47,9 @@ export function seek(at) {
   const r = known.replay;
   r.at = Math.min(r.to, Math.max(r.from, at));
   const next = r.scenes.findLast(s => s.at_ms <= r.at);
-  if (next === known.scene && r.plays) return;
-  known.scene = next;
+  const trouble = r.holes.some(h => h.from_ms < r.at && r.at < h.to_ms) ? 'This time was not recorded.' : '';
+  if (next === known.scene && trouble === known.trouble && r.plays) return;
+  [known.scene, known.trouble] = [next, trouble];
   changed();
 }
 

@@ -1,5 +1,6 @@
 // What happened in a recorded run, to click on.
 import { known } from '../base/store.js';
+import { whileFor } from '../base/words.js';
 import { seek, pause } from '../sources/replay.js';
 import { html } from './html.js';
 import { pausesOf, nameOf } from './lanes.js';
@@ -11,11 +12,10 @@ const LEAD = 2000; // ms that one sees of what was before
 // list returns all that one may want to see, by time.
 function list() {
   const r = known.replay;
-  const last = r.scenes.at(-1);
-  const pauses = pausesOf(last.gaps).filter(p => p.gaps.some(g => g.felt));
   return [
-    ...last.broken.map(b => ({ at: b.from_ms, text: b.text })),
-    ...pauses.map(p => ({ at: Math.max(p.from, causeOf(p, last.broken)) + 1, text: nameOf(p, r.to),
+    ...r.holes.map(h => ({ at: h.from_ms, text: `not recorded for ${whileFor(h.to_ms - h.from_ms)}` })),
+    ...r.faults.map(b => ({ at: b.from_ms, text: b.text })),
+    ...pausesOf(r.gaps).map(p => ({ at: Math.max(p.from, causeOf(p, r.faults)) + 1, text: nameOf(p, r.to),
       more: canFilm(p) && ['the election', () => showPause(p)] })),
     ...bursts(r.scenes).map(([w, n]) => ({ at: w.at_ms, text: n > 1 ? `${n} wrong answers` : 'A wrong answer', more: ['the proof', () => showProof(w)] })),
     ...known.films.filter(f => f.title && !known.replay.elections.has(f)).map(f => ({ at: f.from_ms, text: f.title, more: ['its way', () => showWrite(f.title, f)] })),

@@ -15,12 +15,14 @@ const shapes = {
 
 const advice = () => (known.simulated && !known.simulated.recorded ? 'Reload it in a current browser with WebAssembly enabled, or get the file again.' : '');
 
+const stale = () => (known.replay ? 'No page was open and visible. You see the last moment before that.' : 'What you see is how it was then.');
+
 // offersTour reports whether the result of "Kill the leader" is on the screen.
 const offersTour = scene => known.about.tour && known.about.orders && !known.about.node && !known.trouble
   && scene.buttons.some(b => b.id === 'kill' && b.on) && scene.nodes.some(n => n.state === 'dead') && scene.groups.every(g => g.leader);
 
 export function Header({ scene }) {
-  let say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? 'What you see is how it was then.' : advice() }
+  let say = known.trouble ? { mood: 'trouble', text: known.trouble, more: scene ? stale() : advice() }
     : scene?.say ?? { mood: 'trouble', text: 'Connecting …', more: '' };
   // Between two steps the summary may be a poll behind the nodes.
   if (scene && known.simulated?.cursor != null) say = { ...say, more: 'This is the nearest poll. The Raft view is exact.', do: '' };

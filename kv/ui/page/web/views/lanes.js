@@ -171,10 +171,17 @@ export function groupsOf(pause) {
 
 const LONG = 3000; // ms: summary.longGap
 
-/** durationOf returns the server's final figure for a pause, or else the whole seconds so far of a long one, or ''. */
+/** durationOf returns the server's figure for the longest gap of a pause, or else the whole seconds so far of a long one, or ''. */
 export function durationOf(pause, at = known.scene.at_ms) {
-  if (pause.gaps.every(gap => gap.outage)) return pause.gaps.reduce((a, b) => (b.outage_ms > a.outage_ms ? b : a)).outage;
-  return pause.to === Infinity && at - pause.from >= LONG ? whileFor(at - pause.from) : '';
+  const settled = pause.gaps.every(gap => gap.outage);
+  const length = gap => gap.outage_ms ?? Math.min(until(gap), at) - gap.from_ms;
+  const longest = pause.gaps.reduce((a, b) => (length(b) > length(a) ? b : a));
+  if (!settled && (pause.to !== Infinity || length(longest) < LONG)) return '';
+  const words = gap => gap.outage ?? `${gap.at_least ? 'at least ' : ''}${whileFor(length(gap))}`;
+  if (pause.gaps.every(gap => words(gap) === words(longest))) return words(longest);
+  // Each group has its own outage, and a lower bound allows no "up to".
+  const shortest = pause.gaps.reduce((a, b) => (length(b) < length(a) ? b : a));
+  return pause.gaps.some(gap => gap.at_least) ? `${words(shortest)} to ${words(longest)}` : `up to ${words(longest)}`;
 }
 
 // nameOf says how long a pause took.

@@ -29,13 +29,12 @@ const when = ms => ms === 0 ? 'then' : ms < 0 ? `${lasting(-ms)} before` : `afte
 function story(pause) {
   const { from, gaps } = pause;
   const [groups, duration] = [groupsOf(pause), durationOf(pause)];
-  const unnoticed = gaps.some(gap => gap.felt) ? '' : ', while no client asked';
-  const lines = [`No leader${groups && ` in ${groups}`}${duration && ` for ${duration}`}${unnoticed}:`];
-  for (const gap of gaps.slice(0, 2)) {
-    if (gaps.length > 1) lines.push(`Group ${gap.group}`);
-    for (const beat of gap.story) lines.push(`${when(beat.at_ms - from)}: ${beat.text}`);
+  const lines = [`No leader${groups && ` in ${groups}`}${duration && ` for ${duration}`}:`];
+  for (const [i, gap] of gaps.slice(0, 5).entries()) {
+    if (gaps.length > 1) lines.push(`Group ${gap.group}${gap.outage ? `, ${gap.outage}` : ''}`);
+    if (i < 2) for (const beat of gap.story) lines.push(`${when(beat.at_ms - from)}: ${beat.text}`);
   }
-  if (gaps.length > 2) lines.push(`and ${plural(gaps.length - 2, 'more group')}`);
+  if (gaps.length > 5) lines.push(`and ${plural(gaps.length - 5, 'more group')}`);
   if (canFilm(pause)) lines.push('Click to see the election.');
   return lines.join('\n');
 }

@@ -12,7 +12,7 @@ export class Player extends Component {
   render({ scene }) {
     const r = known.replay;
     const part = at => `${(at - r.from) / (r.to - r.from) * 100}%`;
-    const broken = r.scenes.at(-1).broken.filter(b => b.from_ms >= r.from);
+    const broken = r.faults.filter(b => b.from_ms >= r.from);
     return html`<div class="player"><button onClick=${() => pause(r.plays)}>${r.plays ? 'Pause' : 'Play'}</button>
       <div><input type="range" aria-label="time" ref=${c => { this.slider = c; }} min=${r.from} max=${r.to} onInput=${e => seek(Number(e.target.value))} />
         ${broken.map(b => html`<i key=${b.id} style=${{ left: part(b.from_ms) }} data-tip=${b.text} onClick=${() => seek(b.from_ms - 2000)}></i>`)}</div>

@@ -4,7 +4,7 @@ import { view } from '../base/hash.js';
 import { list } from '../base/words.js';
 import { refusal } from '../state/orders.js';
 import { groupState, shownGroup } from '../state/groupstate.js';
-import { showsInRole } from '../state/faults.js';
+import { blocks, showsInRole } from '../state/faults.js';
 import { cluster } from '../state/cluster.js';
 import { leads } from '../state/replica.js';
 import { sinceStart } from '../state/timeline.js';
@@ -20,19 +20,29 @@ import { MessageDetails, RaftEvents, shownEvent } from './raftevents.js';
 import { Script, stepBegan } from './scenario.js';
 import { SlotMap } from './slotmap.js';
 
-/** stateSentence says who leads a group, by the replicas' own word. @type {(replicas: object[], group: number) => string} */
-function stateSentence(replicas, group) {
-  const leaders = replicas.filter(leads);
+/** hasMajority reports whether a leader runs, and most voters can answer it. @type {(leader: object, state: object, group: number) => boolean} */
+function hasMajority(leader, { replicas, faults }, group) {
+  const voters = replicas.filter(r => r.role !== 'learner');
+  const linked = r => !blocks(faults, group, leader.node, r.node) && !blocks(faults, group, r.node, leader.node);
+  const answering = voters.filter(r => r === leader || r.process === 'running' && r.term <= leader.term && linked(r));
+  return leader.process === 'running' && 2 * answering.length > voters.length;
+}
+
+/** stateSentence says who leads a group, by the replicas' own word. @type {(state: object, group: number) => string} */
+function stateSentence(state, group) {
+  const leaders = state.replicas.filter(leads);
   const names = list(leaders.map(r => `${r.node} (term ${r.term})`));
   if (leaders.length > 1) return `${names} ${leaders.length > 2 ? 'all' : 'both'} think they lead.`;
-  return leaders.length ? `${leaders[0].node} leads group ${group} in term ${leaders[0].term}.` : `No node leads group ${group}.`;
+  if (!leaders.length) return `No node leads group ${group}.`;
+  const [leader] = leaders;
+  return `${leader.node} ${hasMajority(leader, state, group) ? 'leads' : 'thinks that it leads'} group ${group} in term ${leader.term}.`;
 }
 
 /** raftHeadline describes the shown event or state. @type {() => {text: string, more: string}} */
 export function raftHeadline() {
   const s = known.simulated;
   if (s && s.at < s.goal) return { text: 'Computing the run again up to this moment …', more: '' };
-  const state = stateSentence(groupState().replicas, shownGroup());
+  const state = stateSentence(groupState(), shownGroup());
   const event = shownEvent(shownGroup());
   const hint = known.about.orders && !known.replay ? 'Click a node or a link to break it, or type a command.' : '';
   const more = s?.stalled ? 'Nothing has changed in this group for 5 s.' : event ? state : hint;
