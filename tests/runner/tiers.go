@@ -49,6 +49,7 @@ const (
 	// The longest tests of tests/simulator, which would not fit one shard with the others.
 	simulatedSearches = "TestFindsEveryPlantedBug TestReachesEveryRareState"
 	simulatedCourse   = "TestCourseInTheSimulator TestCourseFindsPlantedBugs"
+	simulatedPairs    = "TestFaultPairs"
 )
 
 var concurrentTests = batch{
@@ -76,7 +77,8 @@ var tiers = map[string]tier{
 		concurrentTests,
 		{
 			name: "simulator", packages: "./tests/simulator",
-			tests: "TestScenariosInTheSimulator TestReplicationRegressions TestPromotionWithoutGroupZero TestDefaultSearch",
+			tests: `TestScenariosInTheSimulator TestReplicationRegressions TestPromotionWithoutGroupZero TestDefaultSearch
+				TestFrozenLeaderWithoutSuccessor`,
 		},
 		{name: "redis-server", packages: "./kv/redis/execute ./kv/redis/script ./kv/redis/command ./kv/admin/compare ./tests/semantics"},
 		{name: "commands", packages: "./cmd/raftkv ./kv/admin/localcluster ./kv/admin/operate ./tests/cluster"},
@@ -109,7 +111,8 @@ var namedClusters = []batch{
 	{name: "views", minutes: 3, packages: "./tests/stage ./tests/views", parallel: 2},
 
 	// These run in virtual time, so a busy machine only makes them slower.
-	{name: "simulator", minutes: 8, packages: "./tests/simulator", skip: simulatedSearches + " " + simulatedCourse},
+	{name: "simulator", minutes: 8, packages: "./tests/simulator", skip: simulatedSearches + " " + simulatedCourse + " " + simulatedPairs},
+	{name: "simulator-pairs", minutes: 9, packages: "./tests/simulator", tests: simulatedPairs},
 	{name: "simulator-searches", minutes: 10, packages: "./tests/simulator", tests: simulatedSearches},
 	{name: "simulator-course", minutes: 6, packages: "./tests/simulator", tests: simulatedCourse},
 	{name: "native", minutes: 3, packages: "./tests/native"},

@@ -91,28 +91,31 @@ func judgeRuns(t *testing.T, folder string) {
 	counts := make(map[string]int)
 	for _, file := range files {
 		dir := filepath.Dir(file)
-		t.Run(filepath.Base(dir), func(t *testing.T) {
-			facts, logs := readTruth(t, dir), readLogs(t, dir)
-			name, _, _ := strings.Cut(filepath.Base(dir), "-seed-")
-			for _, e := range excerpts(logs) {
-				j := &judge{t: t, truth: facts, excerpt: e, counts: counts, figures: make(map[string]bool)}
-				copied := j.write(logs)
-				if j.end == 0 {
-					continue
-				}
-				j.timeline(logfilter(t, "--timeline", copied))
-				first := j.why(logfilter(t, "--why", "--json", copied))
-				if e.complete() && !regexp.MustCompile(firstCauses[name]).MatchString(first) {
-					j.wrong(first, "want the cause %q", firstCauses[name])
-				}
-				for _, text := range j.faults {
-					t.Errorf("logs of %v, without %q, no facts %v, no faults %v: %s", e.period, e.missing, e.noFacts, e.noFaults, text)
-				}
-			}
-		})
+		t.Run(filepath.Base(dir), func(t *testing.T) { judgeLogs(t, dir, counts, excerpts) })
 	}
 	if t.Logf("%d runs: %v", len(files), counts); counts["leaders"] == 0 || counts["incidents"] == 0 {
 		t.Error("no statement was judged")
+	}
+}
+
+// judgeLogs judges logfilter on some excerpts of the logs of one run, and counts its statements.
+func judgeLogs(t *testing.T, dir string, counts map[string]int, choose func([]logLine) []excerpt) {
+	facts, logs := readTruth(t, dir), readLogs(t, dir)
+	name, _, _ := strings.Cut(filepath.Base(dir), "-seed-")
+	for _, e := range choose(logs) {
+		j := newJudge(t, facts, e, counts)
+		copied := j.write(logs)
+		if j.end == 0 {
+			continue
+		}
+		j.timeline(logfilter(t, "--timeline", copied))
+		first := j.why(logfilter(t, "--why", "--json", copied))
+		if e.complete() && !regexp.MustCompile(firstCauses[name]).MatchString(first) {
+			j.wrong(first, "want the cause %q", firstCauses[name])
+		}
+		for _, text := range j.faults {
+			t.Errorf("logs of %v, without %q, no facts %v, no faults %v: %s", e.period, e.missing, e.noFacts, e.noFaults, text)
+		}
 	}
 }
 
@@ -127,8 +130,12 @@ func logfilter(t *testing.T, args ...string) string {
 type logLine struct {
 	T                time.Time
 	Node, Topic, Msg string
+	Group            uint32
+	Term             uint64
 	text             string
 }
+
+func (l logLine) at() time.Duration { return l.T.Sub(host.Epoch) }
 
 func readLogs(t *testing.T, dir string) (all []logLine) {
 	for _, file := range must(filepath.Glob(filepath.Join(dir, "n*", "log", "node.jsonl")))(t) {
@@ -160,8 +167,9 @@ func (j *judge) write(logs []logLine) string {
 	dir, files := j.t.TempDir(), make(map[string][]byte)
 	for _, l := range logs {
 		hidden := j.noFaults && l.Topic == "fault" || j.noFacts && (l.Msg == logline.LeadershipEnds || l.Msg == logline.FollowingEnds)
-		if at := l.T.Sub(host.Epoch); j.touches(period{at, at}) && l.Node != j.missing && !hidden {
+		if at := l.at(); j.touches(period{at, at}) && l.Node != j.missing && !hidden {
 			files[l.Node], j.end = append(files[l.Node], l.text...), max(j.end, at)
+			j.lines[loggedAt{l.Node, at.Truncate(time.Microsecond)}] = true
 		}
 	}
 	for node, text := range files {

@@ -35,21 +35,20 @@ func TestLogfilterOnOverlappingFaults(t *testing.T) {
 // testPlantedErrors falsifies logfilter's output, and requires that the judge notices.
 func testPlantedErrors(t *testing.T, folder string) {
 	for _, c := range []struct{ name, run, from, to, want string }{
-		{"a longer outage", "two-cuts", `(no reachable leader for )\d+ms`, "${1}600ms", "the outage was"},
-		{"a shorter outage", "two-cuts", `(no reachable leader for )\d+ms`, "${1}100ms", "the outage was"},
-		{"a longer reign", "frozen-leader", `(n1 leads in term \d+ for at least )1\d`, "${1}30", "it led"},
+		{"a longer outage", "two-cuts", `(no leader for )\d+ms`, "${1}600ms", "the outage was"},
+		{"a shorter outage", "two-cuts", `(no leader for )\d+ms`, "${1}100ms", "the outage was"},
+		{"a longer reign", "frozen-leader", `(n1 leads in term \d+ for )1\d`, "${1}30", "it led"},
 		{"a false leader", "frozen-leader", `▶ n1 leads`, "▶ n3 leads", "no such election"},
 		{"a false crash", "cut-behind-crash", `n1 crashed`, "n2 crashed", `there was no "crash"`},
 		{"a false link", "cut-behind-crash", `between n1 and n2`, "between n1 and n3", "had faults at"},
 		{"a longer isolation", "two-cuts", `("kind":"cut off".*"from":"2030-01-01T00:00:)\d\d`, "${1}06", "had faults at"},
+		{"a guess about clients", "two-cuts", `"clients":\[`, `$0"meanwhile n1 answered with errors",`, "lacks the figure"},
+		{"an invented line", "two-cuts", `(n\d): got no heartbeat`, "n9: got no heartbeat", "no such line"},
 		{"an omitted cut", "cut-behind-crash", `(?m)^\{"kind":"link".*\n`, "", "lacks the cut"},
-		{"an omitted gap", "frozen-leader", `(?m)^.* no reachable leader for 15.*\n`, "", "of the outage"},
+		{"an omitted gap", "frozen-leader", `(?m)^.* no leader for 15.*\n`, "", "of the outage"},
 	} {
 		dir := filepath.Join(folder, c.run+"-seed-1-sim")
-		j := &judge{
-			t: t, truth: readTruth(t, dir), excerpt: excerpt{period: period{0, forever}},
-			counts: make(map[string]int), figures: make(map[string]bool),
-		}
+		j := newJudge(t, readTruth(t, dir), excerpt{period: period{0, forever}}, make(map[string]int))
 		logs, planted := j.write(readLogs(t, dir)), regexp.MustCompile(c.from)
 		j.timeline(planted.ReplaceAllString(logfilter(t, "--timeline", logs), c.to))
 		j.why(planted.ReplaceAllString(logfilter(t, "--why", "--json", logs), c.to))

@@ -22,6 +22,8 @@ const (
 	tolerance = 60 * time.Millisecond
 	// detection is how long a failure may go without any line, and alerting how long without an alert or its resolution.
 	detection, alerting = time.Second, 4 * time.Second
+	// clockCheck is how often a node compares its clocks.
+	clockCheck = 200 * time.Millisecond
 	// absent are the kinds of facts in which a node does not run, and disturbed those in which it may not answer.
 	absent, disturbed = "crash stop pause", absent + " network lost-answers slow failing"
 )
@@ -35,7 +37,21 @@ type judge struct {
 	counts  map[string]int
 	faults  []string // the wrong statements
 	named   []namedLink
-	figures map[string]bool // the outages of the timeline, in the words of --why; true if it must repeat one
+	lines   map[loggedAt]bool
+	figures map[string]bool          // the outages of the timeline, in the words of --why; true if it must repeat one
+	lastEnd map[string]time.Duration // of the outages with each figure
+}
+
+type loggedAt struct {
+	node string
+	at   time.Duration
+}
+
+func newJudge(t *testing.T, facts truth, e excerpt, counts map[string]int) *judge {
+	return &judge{
+		t: t, truth: facts, excerpt: e, counts: counts,
+		lines: make(map[loggedAt]bool), figures: make(map[string]bool), lastEnd: make(map[string]time.Duration),
+	}
 }
 
 func (j *judge) wrong(statement, format string, args ...any) {
@@ -47,11 +63,12 @@ const lateVotes = "its votes arrived after a later election"
 const lengthPattern = `((?:at least |at most )?\d[\w.µ]*(?: to \d[\w.µ]*)?)`
 
 var (
-	headerRow = regexp.MustCompile(`^group (\d+)  \d+ leaders? in [^,]+(?:, \d+ gaps? of ` + lengthPattern + ` in total)?`)
+	headerRow = regexp.MustCompile(`^group (\d+)  \d+ leaders? in [^,]+(?:, \d+ gaps? of ` + lengthPattern + ` in total)?` +
+		`(?:, leader not known for (\S+))?$`)
 	timedRow  = regexp.MustCompile(`^  00:(\d\d):([\d.]+) +([^ 0].*)`)
 	leaderRow = regexp.MustCompile(`^▶ (\w+) leads(?: in term (\d+))? for ` + lengthPattern + `(, to the end of the logs)?(?:: (.*))?$`)
-	outageRow = regexp.MustCompile(`^(no (?:(known )|reachable )?leader for ` + lengthPattern + `)(?:, to the end of the logs)?(?:: (.*))?$`)
-	quotedRow = regexp.MustCompile(`^(?:n\d+|injected fault): `)
+	outageRow = regexp.MustCompile(`^(no (known )?leader for ` + lengthPattern + `)(?:, to the end of the logs)?(?:: (.*))?$`)
+	quotedRow = regexp.MustCompile(`^(n\d+|injected fault): (.*)`)
 )
 
 // bounds returns the durations that a text allows, before rounding, and the one that it draws.
@@ -95,13 +112,18 @@ func (j *judge) timeline(out string) {
 		if header := headerRow.FindStringSubmatch(line); header != nil {
 			group, previous = uint32(must(strconv.Atoi(header[1]))(j.t)), nil
 			j.total(line, group, header[2])
+			j.total(line, group, header[3])
+		} else if strings.HasPrefix(line, "group ") {
+			j.wrong(line, "not understood")
 		}
 		row := timedRow.FindStringSubmatch(line)
-		if row == nil || quotedRow.MatchString(row[3]) {
+		if row == nil {
 			continue
 		}
 		at, statement := must(time.ParseDuration(row[1]+"m"+row[2]+"s"))(j.t), fmt.Sprint("group ", group, line)
-		if m := leaderRow.FindStringSubmatch(row[3]); m != nil {
+		if m := quotedRow.FindStringSubmatch(row[3]); m != nil {
+			j.quote(statement, at, m[1], m[2])
+		} else if m := leaderRow.FindStringSubmatch(row[3]); m != nil {
 			x := j.leader(statement, group, at, m)
 			shown[x] = true
 			if m[5] != lateVotes { // such a leader does not end the reign before it
@@ -120,6 +142,10 @@ func (j *judge) timeline(out string) {
 		} else {
 			j.wrong(statement, "not understood")
 		}
+	}
+	if j.missing != "" && j.period == (period{0, forever}) && slices.Contains(j.truth.nodes(), j.missing) &&
+		!strings.HasPrefix(out, "There is no log of "+j.missing) {
+		j.wrong("timeline", "does not begin with the missing log")
 	}
 	for _, x := range j.truth {
 		// The last lines of a run, or before a crash, may not have been written.
@@ -144,13 +170,24 @@ func (j *judge) timeline(out string) {
 	}
 }
 
+// quote judges a row that repeats a line of a node, or of any node if it is about a fault.
+func (j *judge) quote(statement string, t time.Duration, node, text string) {
+	logged := func(n string) bool { return (n == node || node == "injected fault") && j.lines[loggedAt{n, t}] }
+	if !slices.ContainsFunc(j.truth.nodes(), logged) || strings.Contains(text, "its log ends here") {
+		j.wrong(statement, "there is no such line")
+	}
+	if text == "steps down only now" && j.truth.find("leads", at(t).widened(tolerance), node) == nil {
+		j.wrong(statement, "it did not lead")
+	}
+}
+
 // total checks that the sum of the gaps is not too high. Each gap has a check of its own.
 func (j *judge) total(statement string, group uint32, text string) {
 	var sum time.Duration
 	whole := period{0, j.end}
 	outages := j.truth.outages(group)
 	for _, x := range j.truth.reigns(group) {
-		outages = append(outages, j.truth.unreachable(x))
+		outages = append(outages, period{j.truth.end(x).from, j.truth.unreachable(x).to})
 	}
 	for _, o := range whole.without(whole.without(outages)) { // the union
 		sum += o.length()
@@ -172,25 +209,9 @@ func (j *judge) leader(statement string, group uint32, at time.Duration, m []str
 		return nil
 	}
 	x := reigns[i]
-	// A reign ends with the leader's state or the next election, and before that if the process is paused by then.
-	ends := period{min(j.truth.undisputed(x).to, j.end), min(x.to, j.end)}
-	if j.missing == "" {
-		ends.to = ends.from
-	}
-	for _, pause := range j.truth.find("pause", period{ends.from - tolerance, ends.from}, x.node) {
-		ends.from = min(ends.from, pause.from)
-		if m[4] != "" && pause.to > j.end {
-			ends.to = ends.from
-		}
-	}
-	if m[4] != "" {
-		ends.to += detection
-	}
-	if strings.HasPrefix(m[3], "at least") { // its last request may have been under way when it died
-		ends.to = max(ends.to, min(x.heard, j.truth.unreachable(x).to))
-	}
-	if allowed, _ := j.bounds(m[3]); !allowed.touches(period{ends.from - at, ends.to - at}) {
-		j.wrong(statement, "it led %v", j.truth.undisputed(x))
+	ends := j.truth.end(x)
+	if allowed, _ := j.bounds(m[3]); !allowed.touches(period{min(ends.from, j.end) - at, min(ends.to, j.end) - at}) {
+		j.wrong(statement, "it led until %v", ends)
 	}
 	older := slices.DeleteFunc(slices.Clone(reigns[:i]), func(y *fact) bool { return j.truth.undisputed(y).length() == 0 || y.term == x.term })
 	switch {
@@ -221,19 +242,28 @@ func (j *judge) outage(statement string, group uint32, at time.Duration, old *fa
 		name = "the shard map"
 	}
 	j.figures[name+" had "+m[1]] = m[2] == "" && drawn > detection
-	if m[2] != "" {
-		j.counts[fmt.Sprint("gaps not known, complete=", j.complete())]++
+	j.lastEnd[name+" had "+m[1]] = p.to + drawn/200
+	if old == nil {
+		j.wrong(statement, "no leader precedes it")
+		return p
+	}
+	// The leader has ended at some time of ends, or has led on after a pause.
+	ends, next := j.truth.end(old), min(j.truth.unreachable(old).to, j.end)
+	slack := tolerance + drawn/200
+	if m[2] != "" { // the logs do not prove this outage, but it must be one
+		j.counts["gaps not known"]++
+		paused := slices.ContainsFunc(j.truth.find("pause", p, old.node), func(q period) bool { return q.from < p.from+slack })
+		if !paused && (p.from < ends.from-slack || p.to > next+slack) {
+			j.wrong(statement, "the outage was from %v to %v", ends, next)
+		}
 		return p
 	}
 	j.counts["outages"]++
-	outages := j.truth.outages(group)
-	outages = append(bridged(outages), outages...)
-	if strings.Contains(m[1], "reachable") && old != nil {
-		outages = []period{j.truth.unreachable(old)}
-	}
-	outages = slices.DeleteFunc(outages, func(o period) bool { return (min(o.to, j.end) - p.to).Abs() > tolerance+drawn/200 })
-	if !j.lasts(m[3], outages) && (allowed.from > 0 || len(outages) > 0) {
-		j.wrong(statement, "the outage was %v", outages)
+	pauses := j.truth.find("pause", old.period, old.node)
+	pauses = slices.DeleteFunc(append(bridged(pauses), pauses...), func(o period) bool { return (min(o.to, j.end) - p.to).Abs() > slack })
+	followsEnd := (next-p.to).Abs() <= slack && allowed.touches(period{next - ends.to, next - min(ends.from, next)})
+	if !followsEnd && !j.lasts(m[3], pauses) {
+		j.wrong(statement, "the outage was from %v to %v", ends, next)
 	}
 	return p
 }
@@ -257,12 +287,12 @@ var causes = []struct {
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its entries do not reach a majority$`), disturbed + " full", false, alerting},
 	{regexp.MustCompile(`^(n\d+) resigned(?: as leader)?: its disk [\w ']+$`), "slow full", true, alerting},
 	{regexp.MustCompile(`^(n\d+)'s (?:replica|disk) failed: `), "failing slow", true, detection},
-	{regexp.MustCompile(`^(n\d+)'s disk (?:was slow|hung): `), "slow", true, alerting},
-	{regexp.MustCompile(`^(n\d+) or its disk hung: `), "pause slow", true, alerting},
+	{regexp.MustCompile(`^(n\d+)'s disk (?:was slow|hung): (?:a write took ` + lengthPattern + `$|even after)`), "slow", true, alerting},
+	{regexp.MustCompile(`^(n\d+) or its disk hung: a write took ` + lengthPattern + `$`), "pause slow", true, alerting},
 	{regexp.MustCompile(`^(n\d+)'s disk was nearly full: `), "full", true, alerting},
-	{regexp.MustCompile(`^(n\d+)'s clock jumped by `), "clock", true, 11 * time.Second}, // the line is rate-limited
+	{regexp.MustCompile(`^(n\d+)'s clock jumped by `), "clock", true, clockCheck},
 	{regexp.MustCompile(`^(n\d+) could not start: `), "stop", true, 0},
-	{regexp.MustCompile(`^(n\d+) was down: `), "crash stop", true, 0},
+	{regexp.MustCompile(`^(n\d+) was down, at least at first: `), "crash stop", true, 0},
 	{regexp.MustCompile(`^(n\d+) hung, or its machine failed: `), absent, true, 0},
 	{regexp.MustCompile(`^(n\d+) did not answer; `), disturbed, false, 0},
 	{regexp.MustCompile(`^(n\d+) stepped down(?: for a later term|; the logs do not tell why)$`), "leads", true, detection},
@@ -334,9 +364,16 @@ func (j *judge) why(out string) (first string) {
 	return first
 }
 
+// incidentFacts has the kinds of facts that make up an incident of a node.
+var incidentFacts = map[string]string{
+	"died": "crash stop", "stopped": "stop", "hung": absent, "silent": disturbed, "cut off": "network lost-answers pause",
+	"slow disk": "slow pause", "full disk": "full", "clock": "clock",
+}
+
 var (
-	tookOver = regexp.MustCompile(`^(n\d+) took over (?:group (\d+)|the shard map)$`)
-	elected  = regexp.MustCompile(`^(?:group (\d+)|the shard map) elected (\d+) leaders`)
+	hasBounds = regexp.MustCompile(`(?:after|for) (?:at most |\S+ to )`)
+	tookOver  = regexp.MustCompile(`^(n\d+) took over (?:group (\d+)|the shard map)$`)
+	elected   = regexp.MustCompile(`^(?:group (\d+)|the shard map) elected (\d+) leaders`)
 )
 
 func (j *judge) incident(in incident) {
@@ -353,6 +390,20 @@ func (j *judge) incident(in incident) {
 		found := j.truth.find(kinds, p, nodes...)
 		return found != nil && !slices.ContainsFunc(p.without(found), func(rest period) bool { return rest.length() > but })
 	}
+	// follows reports whether something happened during the incident, or during a fault of its nodes that the logs prove only later.
+	follows := func(t time.Duration) bool {
+		since := func(fault period) bool { return fault.from <= t && fault.to >= p.from-tolerance }
+		kinds := cmp.Or(incidentFacts[in.Kind], "none")
+		return t > p.from-heartbeatInterval-tolerance || slices.ContainsFunc(j.truth.find(kinds, period{t, p.from}, in.Nodes...), since)
+	}
+	// Only a length with bounds may cover a time without the fault.
+	if kinds := incidentFacts[in.Kind]; kinds != "" && !hasBounds.MatchString(in.Text) {
+		nodes := in.Nodes
+		if in.Kind == string(why.Gone) || strings.Contains(in.Text, "at first") { // it only says that another node got no answer
+			kinds, nodes = disturbed, nil
+		}
+		require(covered(kinds, alerting+detection, nodes...) || p.length() <= alerting, "it did not last that long")
+	}
 	require(regexp.MustCompile(`\.jsonl:\d+: .`).MatchString(in.Proof), "no line proves it")
 	texts := in.Then
 	switch in.Kind {
@@ -365,7 +416,8 @@ func (j *judge) incident(in incident) {
 			require(slices.ContainsFunc(pairs(nodeName.FindAllString(rest, -1)), failed), "they reached each other")
 		}
 		for _, node := range in.Nodes {
-			if strings.Contains(in.Text, " or did not answer ") && slices.Contains(in.Then, node+" was down: it refused connections") {
+			refused := slices.Contains(in.Then, node+" was down, at least at first: it refused connections")
+			if strings.Contains(in.Text, " or did not answer ") && refused {
 				require(covered(disturbed, tolerance, node), node+" answered")
 				continue
 			}
@@ -387,7 +439,7 @@ func (j *judge) incident(in incident) {
 	}
 	for _, text := range texts {
 		if m := tookOver.FindStringSubmatch(text); m != nil {
-			require(slices.ContainsFunc(reigns(m[2]), func(x *fact) bool { return x.node == m[1] && x.from > p.from-alerting }), text)
+			require(slices.ContainsFunc(reigns(m[2]), func(x *fact) bool { return x.node == m[1] && follows(x.from) }), text)
 		} else if m := elected.FindStringSubmatch(text); m != nil {
 			require(len(reigns(m[1]).find("leads", p.widened(tolerance))) >= must(strconv.Atoi(m[2]))(j.t), text)
 		} else {
@@ -400,7 +452,8 @@ func (j *judge) incident(in incident) {
 			j.excuseShorter(m[2], m[3])
 		}
 		_, same := j.figures[text]
-		require(same || strings.HasPrefix(text, "meanwhile "), "the timeline lacks the figure: "+text)
+		require(same, "the timeline lacks the figure: "+text)
+		require(!same || follows(j.lastEnd[text]), "it was over before: "+text)
 		j.figures[text] = false
 	}
 }

@@ -50,8 +50,8 @@ func (p period) without(others []period) (rest []period) {
 	return rest
 }
 
-// fact is a period of the ground truth. kind is runs, leads, no-majority, voters, stopping, crash, stop, pause, handover, or a kind of
-// fault. A fault of the network is also a fact for each link that it affects, of the kind cut or impaired.
+// fact is a period of the ground truth. kind is runs, leads, no-majority, voters, stopping, crash, stop, pause, handover, isolated,
+// or a kind of fault. A fault of the network is also a fact for each link that it affects, of the kind cut or impaired.
 type fact struct {
 	period
 	kind, node string // an empty node stands for any
@@ -191,6 +191,9 @@ func (r *truthReader) apply(t *testing.T) {
 	case protocol.FaultBegins:
 		kind, _, _ := strings.Cut(c.Fault, " ")
 		r.begin(c.Fault, cmp.Or(faultKinds[kind], kind), nodeName.FindAllString(c.Fault, -1)...)
+		if kind == "isolate" {
+			r.begin(c.Fault, "isolated", nodeName.FindAllString(c.Fault, -1)...)
+		}
 		if kind == "fail-fsync" && slices.Contains(strings.Fields(c.Fault), c.Machine) { // a store stays failed until the exit
 			r.begin("latched", "failing", c.Machine)
 		}
@@ -259,6 +262,30 @@ func (all truth) unreachable(x *fact) period {
 	for _, next := range all.reigns(x.group) {
 		if next.term > x.term {
 			p.to = min(p.to, next.from)
+		}
+	}
+	return p
+}
+
+// end returns the times that count as the end of a leadership. That is its last contact with a majority. If the leader then hands over,
+// crashes or freezes, or needs no followers, any time until then counts too.
+func (all truth) end(x *fact) period {
+	contact, stop := all.unreachable(x).from, all.undisputed(x).to
+	alone := slices.ContainsFunc(all, func(f *fact) bool {
+		return f.kind == "voters" && f.node == x.node && f.group == x.group && f.touches(at(stop)) && len(f.voters) == 1
+	})
+	if alone {
+		contact = max(x.from, stop-tolerance)
+	}
+	p := at(min(contact, stop))
+	handover := all.find("handover", at(stop).widened(detection)) != nil
+	if alone || handover || stop == forever || all.find("crash", at(stop), x.node) != nil {
+		p.to = stop
+	}
+	for _, pause := range all.find("pause", period{p.from - tolerance, stop}, x.node) {
+		// Answers that arrive when it wakes up may show a contact that it can no longer use.
+		if pause.from > x.from {
+			return period{min(p.from, pause.from), max(p.from, pause.from)}
 		}
 	}
 	return p

@@ -58,7 +58,7 @@ func (w *writers) awaitWrite(t *testing.T) (longest time.Duration) {
 	return longest
 }
 
-var outageFigure = regexp.MustCompile(`group 1 had no (?:reachable )?leader for (at least )?([\d.]+m?s)(?: to ([\d.]+m?s))?`)
+var outageFigure = regexp.MustCompile(`group 1 had no leader for (at least )?([\d.]+m?s)(?: to ([\d.]+m?s))?`)
 
 // The page and logfilter must report the outage that a client has measured, however the leader was lost.
 func TestOutageFiguresAgreeWithAClient(t *testing.T) {

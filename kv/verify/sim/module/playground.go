@@ -48,7 +48,7 @@ func (p Page) run(setup recording.Setup) (err error) {
 	if err := os.MkdirAll(os.TempDir(), 0o700); err != nil {
 		return err
 	}
-	local, err := startLocal(ctx, shape)
+	local, err := startLocal(ctx, shape, setup.Audited)
 	if err != nil {
 		return err
 	}

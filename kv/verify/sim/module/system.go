@@ -23,7 +23,8 @@ import (
 // simulatedSystem runs the nodes of a localcluster.Cluster on simulated machines. Each node's folder is mounted at the
 // path where the cluster expects it.
 type simulatedSystem struct {
-	shape trial.Cluster
+	shape   trial.Cluster
+	audited bool // see recording.Setup
 
 	mu     sync.Mutex                 // guards the rest; never held while waiting
 	states map[int]localcluster.State // by process ID
@@ -35,8 +36,8 @@ var _ localcluster.System = (*simulatedSystem)(nil)
 const firstPID = 100
 
 func (s *simulatedSystem) Start(n *localcluster.Node, serve *exec.Cmd) (pid int, wait func() error, err error) {
-	spec := nodeSpec{Cluster: s.shape, Addresses: &nodeAddresses{n.Redis, n.HTTP, n.Peer, n.Standalone}, Sampled: !s.shape.Trace}
-	spec.Watched = true
+	spec := nodeSpec{Cluster: s.shape, Addresses: &nodeAddresses{n.Redis, n.HTTP, n.Peer, n.Standalone}}
+	spec.Watched, spec.Audited, spec.Sampled = !s.audited, s.audited, !s.audited && !s.shape.Trace
 	if spec.Number, err = strconv.Atoi(strings.TrimPrefix(n.ID, "n")); err != nil {
 		return 0, nil, err
 	}
@@ -116,8 +117,8 @@ func (s *simulatedSystem) Signal(n *localcluster.Node, sig syscall.Signal) error
 }
 
 // startLocal starts a simulated cluster under the management of package localcluster.
-func startLocal(ctx context.Context, shape trial.Cluster) (*localcluster.Cluster, error) {
-	localcluster.UseSystem(&simulatedSystem{shape: shape, states: make(map[int]localcluster.State)})
+func startLocal(ctx context.Context, shape trial.Cluster, audited bool) (*localcluster.Cluster, error) {
+	localcluster.UseSystem(&simulatedSystem{shape: shape, audited: audited, states: make(map[int]localcluster.State)})
 	c, err := localcluster.Open("/raftkv-data", "/raftkv")
 	if err != nil {
 		return nil, err

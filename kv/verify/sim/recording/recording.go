@@ -42,6 +42,8 @@ type Setup struct {
 	Nodes    int
 	Seed     uint64
 	Scenario string // its text; empty: a cluster like that of `raftkv up`
+	// Audited makes the nodes report the ground truth for tests, instead of their replicas and messages. No text has it.
+	Audited bool `json:",omitempty"`
 }
 
 // Input is a request of the page.
