@@ -30,6 +30,7 @@ type term struct {
 	announced bool // by an event
 
 	reported    leadership.Moment // the leader's own record of its end
+	contact     int64             // with a majority, by that record
 	servedUntil int64
 	seenServing int64
 	goneBy      int64            // the last message of its process, while that is dead or does not answer
@@ -74,7 +75,8 @@ func (c *Observer) recordTerms(n *node) {
 		t := c.termOf(termID{l.Group, l.Term}, l.Node, n.toLocalTime(l.FromMS))
 		switch g := n.group(l.Group); {
 		case l.Node == n.id:
-			t.reported = leadership.Reported(n.toLocalTime(l.ContactMS), n.toLocalTime(l.ToMS), l.Handover)
+			t.contact = n.toLocalTime(l.ContactMS)
+			t.reported = leadership.Reported(t.contact, n.toLocalTime(l.ToMS), l.Handover)
 		case g != nil && g.Term == l.Term && g.Leader == l.Node: // it has returned
 			delete(t.heard, n.id)
 		default:
@@ -111,7 +113,8 @@ func (c *Observer) recordAbsence(t *term, now int64) {
 
 // resolve returns the end of a leadership and its interruptions. next is nil for the newest one of its group.
 func (c *Observer) resolve(t, next *term, voters []string) (end leadership.Moment, interruptions []leadership.Period) {
-	x := leadership.Term{Elected: t.from, Stalls: t.stalls, Evidence: []leadership.Moment{t.reported, c.unheard(t, voters, next != nil)}}
+	x := leadership.Term{Elected: t.from, Contact: t.contact, Stalls: t.stalls}
+	x.Evidence = []leadership.Moment{t.reported, c.unheard(t, voters, next != nil)}
 	if t.seenServing > 0 {
 		x.Evidence = append(x.Evidence, leadership.After(t.seenServing))
 	}

@@ -75,7 +75,7 @@ func Unheard(heard []int64, enough int) Moment {
 
 // Term is what is known of one leadership.
 type Term struct {
-	Elected int64
+	Elected, Contact int64 // the last contact with a majority is 0 unless the leader has reported it
 	// Evidence bounds its end. The next election is one piece of it.
 	Evidence []Moment
 	// Stalls are the times in which the leader's process did not run, oldest first. They may lie outside the term.
@@ -83,7 +83,7 @@ type Term struct {
 }
 
 // Resolve returns the end of the leadership, whose NotAfter is Never if it may last, and the stalls after which the leader led on.
-// A stall that is over less than slack before the end has ended the leadership.
+// A stall has ended the leadership if no contact follows it, or if it is over less than slack before the end.
 func (t Term) Resolve(slack int64) (end Moment, interruptions []Period) {
 	end = Before(Never)
 	for _, m := range t.Evidence {
@@ -92,7 +92,7 @@ func (t Term) Resolve(slack int64) (end Moment, interruptions []Period) {
 	for _, s := range t.Stalls {
 		switch {
 		case s.From() < t.Elected || s.From() >= end.NotAfter:
-		case s.To < end.NotAfter-slack:
+		case s.To < end.NotAfter-slack && (t.Contact == 0 || t.Contact > s.Begin.NotAfter):
 			interruptions = append(interruptions, s)
 		case end.NotBefore > s.Begin.NotAfter: // that bound is from the moment in which the process woke up
 			end = s.Begin

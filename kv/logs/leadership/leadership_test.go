@@ -32,3 +32,11 @@ func TestResolve(t *testing.T) {
 		}
 	}
 }
+
+func TestHandoverAfterAStallWithoutContact(t *testing.T) {
+	stall := Period{Moment{300, 320}, 900}
+	term := Term{Elected: 100, Contact: 290, Evidence: []Moment{Reported(290, 950, true)}, Stalls: []Period{stall}}
+	if end, interruptions := term.Resolve(10); end != stall.Begin || interruptions != nil {
+		t.Errorf("got %v and %v, want the stall as its end", end, interruptions)
+	}
+}

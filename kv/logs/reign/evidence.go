@@ -24,7 +24,7 @@ func (r *Reader) termOf(x, next *Reign, until int64) leadership.Term {
 	if x.raft == nil { // claims show no downtime
 		return t
 	}
-	t.Evidence = append(t.Evidence, x.raft.reported, r.unheard(x, next), x.raft.contactInOldLogs(next))
+	t.Contact, t.Evidence = x.raft.contact, append(t.Evidence, x.raft.reported, r.unheard(x, next), x.raft.contactInOldLogs(next))
 	if x.Ended && !x.raft.native && x.raft.reasons[LostQuorum].Kind != "" { // other programs log nothing closer
 		t.Evidence = append(t.Evidence, leadership.After(x.To))
 	}

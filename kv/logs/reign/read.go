@@ -25,6 +25,7 @@ type raftEvidence struct {
 	orders      []Evidence           // of the controller
 	announced   []Evidence           // leaders, by the controller
 	votes       map[string]Evidence  // that elected it, by voter
+	contact     int64                // its last one with a majority, if it has logged its end
 	reported    leadership.Moment    // its end, as far as it has logged that
 	heard       map[string]lastHeard // by follower
 	old         oldEvidence
@@ -176,7 +177,8 @@ func (r *Reader) noteReason(e *event.Event) {
 	case logline.LeadershipEnds:
 		r.reigns[i].Term = cmp.Or(r.reigns[i].Term, e.Term.Value)
 		reason := e.Text("reason")
-		x.reported, x.process.logsEnds = leadership.Reported(e.Time-e.Length(logline.ContactAgo), e.Time, reason == logline.EndHandover), true
+		x.contact, x.process.logsEnds = e.Time-e.Length(logline.ContactAgo), true
+		x.reported = leadership.Reported(x.contact, e.Time, reason == logline.EndHandover)
 		proof := EvidenceOf(e, e.Msg+": "+reason)
 		switch {
 		case reason == logline.EndLostQuorum && x.reasons[LostQuorum].Kind == "": // Raft's own line is rate-limited
