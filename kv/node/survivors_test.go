@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/kv/frontend/routing"
 	"raftkv/kv/replication/transport"
 	"raftkv/shard"
 )
@@ -61,7 +62,7 @@ func (c failoverCluster) survivors(name string, at []*Node, during func()) {
 				got := conn.pipeline(strings.Split(fill.Replace(p[0]), "; ")...)
 				ok := got[len(got)-1] == fill.Replace(p[1]) && !slices.ContainsFunc(got, func(r string) bool { return r[0] == '-' || r == "*-1" })
 				if !ok {
-					c.t.Errorf("%s at %s, round %s: %q", kind, n.ID(), round, got)
+					c.t.Errorf("%s at %s, round %s: %.150q", kind, n.ID(), round, got)
 				}
 				return ok
 			})
@@ -191,5 +192,26 @@ func TestUncertainWritePrecedesAScriptThatChangesNothing(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		c.want("GET a", seen)
+	})
+}
+
+// Two candidates on slow links often split their votes, so that an election takes more than a second.
+func TestCommandsOutlastASplitVote(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startFailoverCluster(t, 3, 1)
+		for range 8 {
+			leader, followers := c.roles()
+			at := c.client(followers[0])
+			c.fault("delay 25ms")
+			rest(time.Second)
+			c.fault("isolate " + leader.ID())
+			time.Sleep(500 * time.Millisecond)
+			began := time.Now()
+			if got := at.do("SET a 1"); got != "+OK" && time.Since(began) < routing.HandoverTimeout {
+				t.Errorf("%s after %v", got, time.Since(began))
+			}
+			c.heal()
+			time.Sleep(time.Second)
+		}
 	})
 }

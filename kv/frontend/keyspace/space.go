@@ -128,10 +128,24 @@ func (s *Space) Size(db int) kv.Reply {
 
 // Random answers RANDOMKEY: it chooses a group by its number of keys, then one of them.
 func (s *Space) Random(db int) kv.Reply {
-	parts, sizes, failed := s.sweep(s.ofDatabase(db, "dbsize"))
+	_, keys, failed := s.sweepBy(0, func(parts []routing.Part) ([]kv.Reply, *kv.Reply) {
+		sizes, failed := askEach(s.ofDatabase(db, "dbsize"))(parts)
+		if failed != nil {
+			return nil, failed
+		}
+		key := s.randomOf(db, parts, sizes)
+		if key.Kind == kv.Error {
+			return nil, &key
+		}
+		return []kv.Reply{key}, nil
+	})
 	if failed != nil {
 		return *failed
 	}
+	return keys[0]
+}
+
+func (s *Space) randomOf(db int, parts []routing.Part, sizes []kv.Reply) kv.Reply {
 	total := int64(0)
 	for _, size := range sizes {
 		total += size.Int

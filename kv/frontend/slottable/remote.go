@@ -12,6 +12,7 @@ import (
 	"raftkv/kv/frontend/routing"
 	"raftkv/kv/platform/probe"
 	"raftkv/kv/replication/transport"
+	"raftkv/shard"
 	"raftkv/shard/agreed"
 )
 
@@ -67,11 +68,17 @@ func (c remoteClient) Fenced() bool {
 // leader returns the newest leader that this node knows of. Its Node is empty if there is none.
 func (c remoteClient) leader() reports.Leading {
 	cluster := c.routes.Cluster
-	term := cluster.Bulletin().Leaders[c.group].Term
-	if g := cluster.Group(c.group); g != nil {
-		term = max(term, g.CurrentTerm()) // LeaderOf prefers the local replica too
+	// The node and the term must have one source. A request of a new term would otherwise wait for the leader of an old one.
+	told := cluster.Bulletin().Leaders[c.group]
+	if cluster.LeaderOf(c.group) == "" { // it is known to be lost
+		told.Node = ""
 	}
-	told := reports.Leading{Node: cluster.LeaderOf(c.group), Term: term}
+	if g := cluster.Group(c.group); g != nil {
+		term, leader := g.CurrentTerm(), g.Leader() // in this order, so that a newer leader rejects the request
+		if term > told.Term || term == told.Term && leader != "" {
+			told = reports.Leading{Node: shard.NodeOf(leader), Term: term}
+		}
+	}
 	if hint := c.state().hint.Load(); hint != nil && hint.Term > told.Term {
 		return *hint
 	}

@@ -179,8 +179,13 @@ func (g *Group) Settling() bool {
 		return true
 	}
 	leader := g.Leader() // itself: raft has not noted yet that it leads no more
-	now := time.Now()
-	return (leader == "" || leader == g.config.Replica) && now.UnixNano()-g.led.Load() < int64(g.config.Timing.settling()+4*g.jitter.delay(g.config.Timing, now))
+	if leader != "" && leader != g.config.Replica {
+		return false
+	}
+	now, t := time.Now(), g.config.Timing
+	// A new term shows that a quorum has answered a pre-vote. If its votes split, the next election has longer timeouts.
+	electing := now.UnixNano()-g.termBegan.Load() < int64(2*t.settling()) && g.termBegan.Load() > g.led.Load()
+	return electing || now.UnixNano()-g.led.Load() < int64(t.settling()+4*g.jitter.delay(t, now))
 }
 
 // Isolated reports whether the replica has no leader and its node receives nothing. Settling lasts up to four times as

@@ -63,6 +63,7 @@ func (g *Group) watchLeader(ctx context.Context) {
 // termBegins is called by raft's main loop after it has stored a new term.
 func (g *Group) termBegins(term uint64, write time.Duration) {
 	g.inTerm.end()
+	g.termBegan.Store(time.Now().UnixNano())
 	eventlog.ResetBackoff(g.config.RaftLog)
 	g.backoff.termBegins(g.config.Timing, term, write, g.scripted())
 	g.updateTimeouts()
