@@ -267,6 +267,8 @@ func TestOnlyStalledClientsWithoutPendingWritesAreClosed(t *testing.T) {
 		other, reader, uploader := w.dial(t), w.dial(t), w.dial(t)
 		other.send("SET", "{k}big", value)
 		other.want("OK")
+		// The credit of that SET would pass for the upload's.
+		awaitUsage(t, memory, "a trimmed buffer", func(u budget.Usage) bool { return u.Used[budget.Input] == 0 })
 		reader.tcp.SetReadBuffer(64 << 10)
 		counter := "n"
 		for w.of(counter) == w.of("{k}big") { // another group executes the write before the reads are answered
