@@ -57,7 +57,7 @@ func TestWhyTellsFaultsFromRoutine(t *testing.T) {
 			d.miss("n2", "n3", "timeout")
 			d.miss("n3", "n1", "timeout")
 			d.losesMajority(threeNodes...)
-		}, "n2 was cut off from n1 and n3", "no leader for at least 10m", "other incidents"},
+		}, "the network was split: n1 on one side, n2 on another", "no leader for at least 10m", "other incidents"},
 		"one clock jumps before a power cut": {func(d *datedLogs) {
 			d.jump(time.Hour, "n1")
 			d.wait(2 * time.Hour)

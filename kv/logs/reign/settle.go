@@ -72,8 +72,9 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 	gaps := x.gapsAfter(end, until)
 	g.addOutages(x, next, gaps, known)
 	x.Ended, x.Until = next != nil || len(gaps) > 0, end.Intersect(leadership.Before(until))
-	if !x.Ended { // a failure in the last seconds may be unnoticed
-		x.Until = leadership.Before(until)
+	// A failure in the last seconds may be unnoticed, and a successor without a log may have won before the leader stepped down.
+	if !x.Ended || !known && x.native() && x.Until.NotAfter > x.raft.contact {
+		x.Until.NotBefore = leadership.Earliest
 	}
 	x.To = leadership.Period{Begin: x.Until}.From()
 }

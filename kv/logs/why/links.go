@@ -218,10 +218,10 @@ func (n network) between(a, b []string) []*failedLink {
 func (n network) partitions() (all []partition) {
 	running := slices.DeleteFunc(slices.Clone(n.members), func(node string) bool { return slices.Contains(n.down, node) })
 	var groups [][]string
-	largest := 0
-	for _, side := range n.sides(running) {
+	largest, sides := 0, n.sides(running)
+	for _, side := range sides {
 		largest = max(largest, len(side))
-		if len(side) > 1 {
+		if len(side) > 1 || len(sides) == len(running) && len(sides) > 2 { // if all nodes are alone, any of them may be without a fault
 			groups = append(groups, side)
 			continue
 		}
