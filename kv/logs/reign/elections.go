@@ -77,7 +77,6 @@ type TwoLeaders struct {
 	Text  string
 	Nodes []string
 	Proof []Evidence // both victories and the double votes, in the order of time
-	term  uint64
 }
 
 // TwoLeaders lists those of all groups. It needs only the lines about elections, which show no reign.
@@ -100,7 +99,7 @@ func (r *Reader) twoLeaders(group uint64) (all []TwoLeaders) {
 		if !proven && (r.victories[group][i-1] != x || !x.mayConflictWith(y)) { // other terms in between suggest another run
 			continue
 		}
-		t := TwoLeaders{Nodes: []string{x.won.Node, y.won.Node}, term: y.term}
+		t := TwoLeaders{Nodes: []string{x.won.Node, y.won.Node}}
 		t.Text = fmt.Sprintf("two leaders in term %d of group %d: %s both won", y.term, group, humanize.List(t.Nodes))
 		for _, voter := range slices.Sorted(maps.Keys(x.votes)) {
 			if y.votes[voter].Raw != nil {

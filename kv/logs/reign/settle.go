@@ -1,6 +1,7 @@
 package reign
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -85,19 +86,19 @@ func (x *Reign) native() bool { return x.raft != nil && x.raft.native }
 func (g *Group) addOutages(x, next *Reign, gaps []leadership.Period, known bool) {
 	// Without a successor or a complaint, the group may have been removed.
 	removed := next == nil && (x.raft == nil || x.raft.missed == 0 && x.End.Kind == "")
-	// While another leader has the same term, the end of x proves no outage.
-	contested := slices.ContainsFunc(g.TwoLeaders, func(two TwoLeaders) bool { return two.term == x.Term })
 	for i, gap := range gaps {
-		if !known || contested || gap.Certain() && removed {
+		for j := 0; len(g.TwoLeaders) > 0 && j < len(g.Reigns); j++ { // there is no outage while a rival leads the same term
+			if y := &g.Reigns[j]; y.native() && y.Term == x.Term && y.Node != x.Node {
+				gap.Begin = leadership.Before(max(gap.Begin.NotAfter, cmp.Or(y.raft.stepDown.Time, gap.To)))
+			}
+		}
+		if !known || gap.Certain() && removed {
 			if x.native() { // a figure would suggest an outage
 				continue
 			}
 			gap.Begin = leadership.Moment{NotBefore: gap.From(), NotAfter: gap.To}
 		}
-		o := Outage{Interval: Interval{gap}, Leader: x.Node}
-		if next != nil {
-			o.Next = next.Node
-		}
+		o := Outage{Interval: Interval{gap}, Leader: x.Node, Next: cmp.Or(next, new(Reign)).Node}
 		if i == len(gaps)-1 {
 			o.Reason = x.End
 		}
