@@ -1,8 +1,8 @@
 #!/bin/sh
 # Measures the simulator: run.sh SECONDS PATCH...
 #
-# Each patch plants a bug in a copy of the tree. The default search then gets so many seconds on one core, without the time
-# to build. A bug counts as found only at a seed that is correct without it. Exit codes: 0 all were found, 1 some were not,
+# Each patch plants a bug in a copy of the tree. The default search then gets so many seconds of processor time, without the
+# build. A bug counts as found only at a seed that is correct without it. Exit codes: 0 all were found, 1 some were not,
 # 2 there is no result.
 set -eu
 limit=$1
@@ -29,6 +29,12 @@ search() {
   XDG_CACHE_HOME=$work/cache "$work/$name/raftkv" sim --jobs 1 --shrink 0 --out "$work/$name" "$@"
 }
 
+# measure sets spent to the processor seconds of all commands so far. Unlike elapsed time, they do not depend on the machine's load.
+measure() {
+  times >"$work/times" # in a subshell it would count from 0
+  spent=$(awk -F '[ms ]+' 'NR == 2 { printf "%d", ($1 + $3) * 60 + $2 + $4 }' "$work/times")
+}
+
 prepare unchanged || { cat "$work/unchanged/build.log" && exit 2; }
 correct=' ' found=0 broken=0
 for patch; do
@@ -40,11 +46,13 @@ for patch; do
     continue
   fi
   search "$mutant" --for 1s --workloads counter --faults pause >/dev/null 2>&1 || true # fills the cache of machine code
-  began=$(date +%s) seed=0 code=0 took=0
+  measure
+  began=$spent seed=0 code=0 took=0
   while [ $code != 1 ] && [ $took -lt "$limit" ]; do
     seed=$((seed + 1)) code=0
     search "$mutant" --seed $seed >"$work/$mutant/search.log" 2>&1 || code=$?
-    took=$(($(date +%s) - began))
+    measure
+    took=$((spent - began))
     [ $code = 1 ] || rm -rf "$work/$mutant/seed-$seed"
   done
   check=$(sed -n 's/^ *VIOLATED //p' "$work/$mutant/search.log" | head -n 1 | cut -c 1-100)
