@@ -50,6 +50,16 @@ func TestBackupUndoesExactlyOneFlush(t *testing.T) {
 	}
 }
 
+func TestBackupKeepsWritesAfterARefusedFlush(t *testing.T) {
+	all := filledHistories()
+	flush := database.Flush{Name: "FLUSHALL", FlushMark: database.FlushMark{ID: "x", First: true}}
+	all[0].add(fsm.Commands, 2, resp.AppendCommand(nil, flush.Command()...)) // it names other slots than the group has
+	all[0].set(3, "{a}1")
+	all[1].set(3, "{b}1")
+	flush.Slots = shard.Without([]shard.Range{shard.All}, []shard.Range{{shard.Slot([]byte("b")), shard.Slot([]byte("b"))}})
+	all.wantKeys(t, RecoveryTarget{Group: 1, Before: all[0].add(fsm.Commands, 5, resp.AppendCommand(nil, flush.Command()...))}, 4)
+}
+
 func TestBackupAsksWhichFlushesToUndo(t *testing.T) {
 	for name, flushes := range map[string]func(histories) uint64{
 		"one at each node": func(all histories) uint64 {

@@ -41,10 +41,19 @@ func scanFlushes(past *archive.Replayer) ([]*groupFlush, error) {
 	for {
 		log, err := past.Skip()
 		if log == nil {
-			return s.flushes, err
+			return withoutRefused(s.flushes), err
 		}
 		s.add(log)
 	}
+}
+
+// withoutRefused removes each atomic flush that was repeated. It had no effect, so the writes after it belong in the backup.
+func withoutRefused(flushes []*groupFlush) []*groupFlush {
+	last := make(map[string]*groupFlush)
+	for _, f := range flushes {
+		last[f.ID] = f
+	}
+	return slices.DeleteFunc(flushes, func(f *groupFlush) bool { return f.atomic && last[f.ID] != f })
 }
 
 // flushedBy returns the databases of whose flushes the next entry has a step. A flush does not count if a backup before that entry
