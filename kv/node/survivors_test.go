@@ -173,26 +173,35 @@ func (c stallingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// The write is still on its way to the leader when its client gets UNCERTAIN. The script proposes nothing.
-func TestUncertainWritePrecedesAScriptThatChangesNothing(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		s := newShardedOn(t, 3, 3, func(config *Config) {
-			if config.ID == "n2" {
-				config.Network = stallingNetwork{config.Network}
-			}
+// The write is still on its way to the leader when its client gets UNCERTAIN. The script proposes nothing to that group.
+func TestUncertainWritePrecedesAScript(t *testing.T) {
+	for name, script := range map[string]string{
+		"that changes nothing":   "EVAL|return redis.call('get', KEYS[1])|1|a",
+		"with an undeclared key": "EVAL|redis.call('incr', KEYS[1]) return redis.call('get', 'a')|1|b",
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				s := newShardedOn(t, 3, 3, func(config *Config) {
+					if config.ID == "n2" {
+						config.Network = stallingNetwork{config.Network}
+					}
+				})
+				s.lead("n1", s.groupOf("a"))
+				s.lead("n3", s.groupOf("b"))
+				s.lead("n3", shard.Controller)
+				c := s.dial(s.list[1])
+				c.want("SET a first", "+OK")
+				c.wantPrefix("SET a stalled", "-UNCERTAIN")
+				seen := "-"
+				for seen[0] == '-' {
+					time.Sleep(100 * time.Millisecond)
+					seen = c.do(script)
+				}
+				time.Sleep(5 * time.Second)
+				c.want("GET a", seen)
+			})
 		})
-		s.lead("n1", s.groupOf("a"))
-		c := s.dial(s.list[1])
-		c.want("SET a first", "+OK")
-		c.wantPrefix("SET a stalled", "-UNCERTAIN")
-		seen := "-"
-		for seen[0] == '-' {
-			time.Sleep(100 * time.Millisecond)
-			seen = c.do("EVAL|return redis.call('get', KEYS[1])|1|a")
-		}
-		time.Sleep(5 * time.Second)
-		c.want("GET a", seen)
-	})
+	}
 }
 
 // Two candidates on slow links often split their votes, so that an election takes more than a second.
