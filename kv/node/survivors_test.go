@@ -153,6 +153,34 @@ func TestPipelineKeepsItsOrderWhileASlotMoves(t *testing.T) {
 	})
 }
 
+func TestCountsIncludeAMovingSlot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startFailoverCluster(t, 3, 2)
+		c.until(c.client(c.all["n1"]), "SET a 1")
+		c.fault("delay 1ms")
+		var clients sync.WaitGroup
+		moving, end := context.WithCancel(t.Context())
+		for _, n := range c.all {
+			for command, want := range map[string]string{"DBSIZE": ":1", "RANDOMKEY": "$1 a"} {
+				at := c.client(n)
+				clients.Go(func() {
+					for moving.Err() == nil && !t.Failed() {
+						at.want(command, want)
+						time.Sleep(time.Millisecond)
+					}
+				})
+			}
+		}
+		slot := shard.Slot([]byte("a"))
+		for range 4 {
+			c.order("POST", "/v1/migrations", fmt.Sprintf(`{"slots":[[%d,%d]],"to":%d}`, slot, slot, 3-c.all["n1"].routes.Owner(slot)))
+			c.migrationsEnd("n1")
+		}
+		end()
+		clients.Wait()
+	})
+}
+
 // stallingNetwork holds up a connection for 8 s when it carries the word "stalled".
 type stallingNetwork struct{ transport.Network }
 

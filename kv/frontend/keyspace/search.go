@@ -141,7 +141,12 @@ func OnPart(ctx context.Context, hurry timing.Hurry, g routing.Group, slots []sh
 		timing.RunLong(hurry, func() { out = SearchPart(g, slots, args) })
 		return out
 	}
-	g.ViewIgnoringLocks(func(st *store.Store) { out = execute.Run(&execute.Ctx{Store: st, Slots: slots}, spec, args) })
+	out = kv.ErrUnserved.Reply()
+	g.ViewIgnoringLocks(func(st *store.Store) {
+		if g.ServesExactly(slots) { // else the keys of a moving slot would count in no group, or in two
+			out = execute.Run(&execute.Ctx{Store: st, Slots: slots}, spec, args)
+		}
+	})
 	if spec.Name == "randomkey" && out.Kind == kv.Nil { // it has given up among expired keys, so search in steps
 		return randomKeyIn(g, slots, 0)
 	}

@@ -318,3 +318,5 @@ func (g *fakeGroup) ReadIndex(ctx context.Context, _ group.ReadMode) error {
 }
 
 func (g *fakeGroup) PipelinesReads() bool { return g.pipelines.Load() }
+
+func (g *fakeGroup) ServesExactly([]shard.Range) bool { return true }

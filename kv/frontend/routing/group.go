@@ -38,6 +38,8 @@ type Group interface {
 	Limits() execute.Usage
 	// Serves reports whether the group serves slot. Slots migrate, so the result holds for a read only inside View.
 	Serves(slot uint16) bool
+	// ServesExactly is Serves for a count of all keys: the group serves these slots, as in Part, and no others.
+	ServesExactly(slots []shard.Range) bool
 	// Locks returns the locks of a transaction across groups, or nil.
 	Locks() *fsm.Locks
 	// ViewIgnoringLocks runs fn under the state's read lock. view.go says which readers may call it.

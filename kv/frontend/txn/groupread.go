@@ -256,13 +256,12 @@ func (q *keyspaceQuery) serve(ctx context.Context, g *group.Group) ([]byte, read
 	if q.Search != nil {
 		result = keyspace.SearchPart(g, q.Slots, q.Search)
 	} else {
+		result = kv.ErrUnserved.Reply()
 		g.ViewIgnoringLocks(func(st *store.Store) {
-			keys, _ := st.Database(q.Database)
-			result = kv.IntReply(int64(keys))
+			if keys, _ := st.Database(q.Database); g.ServesExactly(shard.Normalize(q.Slots)) {
+				result = kv.IntReply(int64(keys))
+			}
 		})
-		if served, _ := g.State().Ownership(); !slices.Equal(served, shard.Normalize(q.Slots)) {
-			return nil, readMoving
-		}
 	}
 	if routing.Retryable(&result) {
 		return nil, readMoving

@@ -16,7 +16,8 @@ func (s *slotSet) add(slot uint16) { s[slot/64] |= 1 << (slot % 64) }
 // servedSlots are those that a group serves, as readers see them.
 type servedSlots struct {
 	slotSet
-	all bool
+	list []shard.Range // the same slots
+	all  bool
 }
 
 // ranges lists the set in order.

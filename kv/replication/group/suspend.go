@@ -16,6 +16,11 @@ func (g *Group) Suspend(slots []shard.Range) {
 	g.suspended.Store(set)
 }
 
+// ServesExactly implements routing.Group.
+func (g *Group) ServesExactly(slots []shard.Range) bool {
+	return g.fsm.ServesExactly(slots) && !g.isSuspended(shard.Several)
+}
+
 // isSuspended also accepts the numbers that stand for commands on several slots.
 func (g *Group) isSuspended(slot uint16) bool {
 	set := g.suspended.Load()
