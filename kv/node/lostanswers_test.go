@@ -216,3 +216,24 @@ func TestLoneWriteWaitsOnlyForTheElection(t *testing.T) {
 		}
 	})
 }
+
+func TestShutdownWaitsForTheCoordinator(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newSharded(t, 3)
+		for id := range uint32(4) {
+			s.lead("n3", id)
+		}
+		c := s.dial(s.list[0])
+		c.want("RPUSH {a}q job", ":1")
+		var shutdown sync.WaitGroup
+		s.onPhase.Store(new(func(_ string, p txn.Phase) {
+			if p == txn.BeforeDecision {
+				s.onPhase.Store(nil)
+				shutdown.Go(func() { s.stop(s.list[0]) })
+				time.Sleep(200 * time.Millisecond)
+			}
+		}))
+		c.want("LMOVE {a}q {b}q LEFT LEFT", "$3 job")
+		shutdown.Wait()
+	})
+}

@@ -109,7 +109,7 @@ func (c *conn) proxyCommand(to routing.RemoteGroup, args [][]byte) kv.Reply {
 	r := c.forwardWithCredit(!mayWrite(spec), func(maxReply int64) []kv.Reply {
 		e := c.newProxiedRequest(c.db)
 		e.MaxReply = maxReply
-		return e.send(c.server.ctx, to, raw, 1)
+		return e.send(c.server.requests, to, raw, 1)
 	})[0]
 	return definiteIfReadOnly(spec, r, routing.ErrUndelivered)
 }
@@ -237,7 +237,7 @@ func (t *turn) callProxied(r *run, p *group.Proposal, steps []step) {
 	rest := c.forwardWithCredit(repeatable, func(maxReply int64) []kv.Reply {
 		e := c.newProxiedRequest(c.db)
 		e.MaxReply, e.Final = maxReply, final
-		replies := e.send(c.server.ctx, r.remote, commands, n)
+		replies := e.send(c.server.requests, r.remote, commands, n)
 		if repeatable && final > 0 { // a second request has only the reads
 			finalReplies, replies = replies[:final:final], replies[final:]
 			commands, n, final = commands[p.Ends[final-1]:], n-final, 0
@@ -298,7 +298,7 @@ func (c *conn) execRemote(to routing.RemoteGroup, t *transaction) kv.Reply {
 	queue := t.dataCommands()
 	replies := c.forwardWithCredit(!t.mayWrite() && to.ID() != shard.Controller, func(maxReply int64) []kv.Reply {
 		e.MaxReply = maxReply
-		return e.send(c.server.ctx, to, commands, 1)
+		return e.send(c.server.requests, to, commands, 1)
 	})
 	for _, message := range replies[1:] {
 		if m := message.Elems; len(m) == 4 && m[0].Int >= 0 && m[0].Int < int64(len(queue)) && isPublish(m[1].Str) {

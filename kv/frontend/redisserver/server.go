@@ -27,6 +27,7 @@ import (
 	"raftkv/kv/redis/execute"
 	"raftkv/kv/redis/script"
 	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/replication/forward"
 	"raftkv/kv/security/access"
 	"raftkv/kv/security/password"
 	"raftkv/shard/heat"
@@ -125,6 +126,9 @@ type Server struct {
 
 	ctx    context.Context // ends when the server closes
 	cancel context.CancelFunc
+	// requests is for commands that are sent to other nodes. It outlasts ctx, because aborting one makes it UNCERTAIN.
+	requests      context.Context
+	abortRequests context.CancelFunc
 
 	// unsettled is since when some slots have no leader, Unix time in ns, as far as clients
 	// have asked; 0: all have one.
@@ -205,6 +209,7 @@ func New(node Node, opts Options) *Server {
 		Recent: stats.NewSteps(time.Now), start: time.Now(), id: rand.Int64(), slow: stats.NewSlowlog(), acl: acl.New(opts.Access, opts.Now),
 		hub: pubsub.New(), conns: make(map[uint64]*conn), scripts: script.NewCache(node.ScriptEra),
 	}
+	s.requests, s.abortRequests = context.WithCancel(context.Background())
 	scripts := s.router
 	if opts.Forwarding != nil {
 		scripts = routing.New(ctx, opts.Forwarding, opts.Addr)
@@ -362,6 +367,8 @@ func (s *Server) Close() {
 	s.closed = true
 	s.mu.Unlock()
 	s.cancel()
+	defer s.abortRequests()
+	defer time.AfterFunc(forward.CloseGrace, s.abortRequests).Stop()
 	for _, c := range s.list() {
 		if !c.leave() {
 			c.nc.SetReadDeadline(time.Now()) // ends the wait for the next command
