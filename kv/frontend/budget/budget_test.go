@@ -119,7 +119,7 @@ func TestMessageCountsOnce(t *testing.T) {
 		receivers[i] = b.Open(nil)
 		receivers[i].Enqueue(m)
 	}
-	if used := b.Usage().Total(); used < 3*mib || used > 3*mib+4<<10 || !m.Delayed {
+	if used := b.Usage().Total(); used < 3*mib || used > 3*mib+4<<10 || m.Delayed { // no receiver was behind
 		t.Errorf("%d bytes, delayed: %v", used, m.Delayed)
 	}
 	woken := false
@@ -132,6 +132,16 @@ func TestMessageCountsOnce(t *testing.T) {
 	}
 	if u := b.Usage(); !woken || u.Total() != 0 {
 		t.Errorf("woken: %v, usage %+v", woken, u)
+	}
+}
+
+func TestSlowReceiversOfSeveralChannelsAreRefused(t *testing.T) {
+	b, payload := New(256*mib), make([]byte, mib)
+	receivers := []*Account{b.Open(nil), b.Open(nil), b.Open(nil)}
+	for i := 0; receivers[i%3].Enqueue(&Message{Bytes: payload}); i++ {
+		if b.Usage().Total() > b.MaxPushes()+2*mib {
+			t.Fatal("each receiver may have twice the share")
+		}
 	}
 }
 

@@ -260,6 +260,25 @@ func TestSubscribersShareMessagesAndSlowThePublisher(t *testing.T) {
 	})
 }
 
+// The other node queues the messages of all channels until a batch is delivered.
+func TestStalledSubscriberHoldsUpNoMessagesOfOtherNodes(t *testing.T) {
+	batch := bytes.Repeat(resp.AppendCommand(nil, "PUBLISH", "news", strings.Repeat("m", 100_000)), 200)
+	withBudget(t, func(t *testing.T, w *world, _ *budget.Budget) {
+		stalled, healthy := w.dial(t), w.dial(t)
+		stalled.tcp.SetReadBuffer(64 << 10)
+		stalled.send("SUBSCRIBE", "news")
+		stalled.want("[subscribe news 1]")
+		healthy.send("SUBSCRIBE", "other")
+		healthy.want("[subscribe other 1]")
+		began := time.Now()
+		if err := w.DeliverMessages(resp.AppendCommand(batch, "PUBLISH", "other", "x")); err != nil || time.Since(began) > 2*time.Second {
+			t.Errorf("the batch took %v: %v", time.Since(began), err)
+		}
+		healthy.want("[message other x]")
+		stalled.Close()
+	})
+}
+
 // A client that is owed the reply of a write stays, though it stalls while others wait. An upload that stalls does not.
 func TestOnlyStalledClientsWithoutPendingWritesAreClosed(t *testing.T) {
 	withBudget(t, func(t *testing.T, w *world, memory *budget.Budget) {

@@ -138,9 +138,9 @@ func (c *conn) publishAll(said [][][]byte) {
 	}
 }
 
-// maxDeliveryWait is how long another node's batch of messages may wait for slow subscribers. The sender gives up on it after a few
-// times as long, and its next batch could then overtake this one.
-const maxDeliveryWait = 3 * time.Second
+// maxDeliveryWait is how long another node's batch of messages may wait for subscribers that are behind. It lets healthy ones read a
+// burst. The publishers go on meanwhile, so a longer wait would overflow that node's queue, and lose messages of all channels.
+const maxDeliveryWait = 100 * time.Millisecond
 
 // DeliverMessages delivers a batch of PUBLISH, SPUBLISH and pubsub.KeyEvent commands from another node to the local subscribers.
 func (s *Server) DeliverMessages(batch []byte) error {
