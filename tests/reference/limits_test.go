@@ -42,7 +42,7 @@ func TestReferenceLimits(t *testing.T) {
 	p.Table([]string{"where", "what", "limit", "flag", "beyond it"},
 		[]string{guests, "time to log in, or to begin TLS", duration(redisserver.DefaultLoginTimeout), "", ended},
 		[]string{guests, "arguments of a command", fmt.Sprint(inbox.UnauthenticatedMaxArgs), "", ended},
-		[]string{guests, "an argument", size(inbox.UnauthenticatedMaxArgBytes), "", ended},
+		[]string{guests, "an argument; a command", size(inbox.UnauthenticatedMaxArgBytes) + "; " + size(budget.Free), "", ended},
 		[]string{guests, "how long a client that has not logged in is safe when the node is full", duration(redisserver.UnauthenticatedGrace), "", "the oldest one makes room for a new client"},
 
 		[]string{redis, "connections", fmt.Sprint(node.DefaultMaxClients), "`--max-clients`", "new ones get an error"},

@@ -37,7 +37,7 @@ const (
 const (
 	UnauthenticatedMaxArgs     = 10
 	UnauthenticatedMaxArgBytes = 16 << 10 // bytes
-	unauthenticatedReadAhead   = 64 << 10 // bytes
+	unauthenticatedReadAhead   = 16 << 10 // bytes; it must need no credit
 )
 
 // Bounds are those of all clients of a server.

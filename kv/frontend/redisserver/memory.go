@@ -16,6 +16,7 @@ import (
 //   - Input gets its credit before it is read, so the wait is backpressure on the socket and has no timeout.
 //   - A connection never waits on the event loop.
 //   - A command that may block for ever holds no credit.
+//   - A client that has not logged in gets no credit, because it could make all others wait. It is closed if it needs some.
 
 const (
 	// trimIdleTime is how long a connection is idle before it gives its buffers back.
@@ -87,7 +88,8 @@ func (c *conn) inputCredit(inbox int) int64 {
 func (c *conn) admitInput() bool {
 	holds := c.memory.Held(budget.Input) > 0
 	// A client that sends large commands without a pause must queue up again.
-	if c.inbox.Shrink() || holds && c.server.opts.Memory.Contended(budget.Input) && c.inbox.TrimBetweenCommands() {
+	yields := holds && (c.inbox.Unauthenticated || c.server.opts.Memory.Contended(budget.Input))
+	if c.inbox.Shrink() || yields && c.inbox.TrimBetweenCommands() {
 		c.args, c.turn.arena = nil, nil // both point into the buffer, the arena also beyond its length
 	}
 	c.releaseReplies()
@@ -100,6 +102,9 @@ func (c *conn) admitInput() bool {
 	need := c.inputCredit(c.inbox.Need())
 	if need <= budget.Free && !holds {
 		return true
+	}
+	if need > budget.Free && c.inbox.Unauthenticated {
+		return false
 	}
 	if !c.memory.TrySpare(budget.Input, need) {
 		c.inbox.Narrow()
@@ -118,6 +123,9 @@ func (c *conn) admitInput() bool {
 
 // awaitInputCredit gets the credit that admitInput has lacked. It returns false if the connection is to be closed.
 func (c *conn) awaitInputCredit() bool {
+	if c.inbox.Unauthenticated {
+		return false
+	}
 	c.memory.Resume()
 	granted, _ := c.await(creditWait{c.server.ctx, 0, c.sendsOwnPushes()}, func(wake func()) *budget.Request {
 		return c.memory.Request(budget.Input, c.inputCredit(c.inbox.Need()), wake)

@@ -21,8 +21,11 @@ func TestUnauthenticatedLimits(t *testing.T) {
 			p.want(c.want)
 			p.wantEnd()
 		}
-		p := w.dial(t)
 		long := strings.Repeat("x", inbox.UnauthenticatedMaxArgBytes)
+		p := w.dial(t)
+		p.Write(resp.AppendCommand(nil, "HELLO", long, long, long)) // it would need credit of the node's budget
+		p.wantEnd()
+		p = w.dial(t)
 		p.send("AUTH", long)
 		p.want("WRONGPASS invalid username-password pair or user is disabled.")
 		large := []string{"DEL"}
@@ -33,6 +36,12 @@ func TestUnauthenticatedLimits(t *testing.T) {
 		p.Write(resp.AppendCommand(resp.AppendCommand(nil, "AUTH", "secret"), large...))
 		p.want("OK")
 		p.want("0")
+		// A connection that has a large buffer may log out and in again.
+		p.Write(resp.AppendCommand(resp.AppendCommand(nil, large[:4]...), "RESET"))
+		p.want("0")
+		p.want("RESET")
+		p.send("AUTH", "secret")
+		p.want("OK")
 	})
 }
 
