@@ -36,6 +36,7 @@ func TestReport(t *testing.T) {
 	n := nodesOf(t, data)[0]
 	sendSecrets(t, n.Redis)
 	call(t, "slots", "move", "--data", data, "--slots=0", "--to=2", "--reason=for Wombatreason")
+	want(t, 0, nil, "fault", "--data", data, "lose-reply", "key", "Wombatkey*", "client", "Wombatclient")
 	config := filepath.Join(t.TempDir(), "raftkv.yaml")
 	if err := os.WriteFile(config, []byte("max-memory: 8gb\njoin-token: Wombattoken\nWombatunknown: 1\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"raftkv/kv/admin/operate"
+	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -29,6 +30,9 @@ func (w *Writer) Cluster(ctx context.Context, c *operate.Target) error {
 		for j, p := range status.Nodes[i].Problems {
 			status.Nodes[i].Problems[j].Text = w.redactor.Text(p.Text)
 		}
+	}
+	for i, f := range status.Faults {
+		status.Faults[i].Fault = faultinject.HidePatterns(f.Fault)
 	}
 	if err := w.AddJSON("status.json", status); err != nil {
 		return err
@@ -74,6 +78,9 @@ func (w *Writer) events(ctx context.Context, c *operate.Target) error {
 			e.Reason = w.redactor.Reason(e.Reason)
 		} else {
 			e.Reason = w.redactor.Text(e.Reason)
+		}
+		if e.Kind == wire.EventFault {
+			e.Text = faultinject.HidePatterns(e.Text)
 		}
 		return json.NewEncoder(&text).Encode(e)
 	})
