@@ -54,6 +54,11 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 		t.ReplayBudget = 5 * time.Millisecond // a snapshot after some hundred entries
 	}
 	kinds := some(rnd, focus.Faults, swarmKinds(), 3+rnd.IntN(5))
+	var due []string
+	if focus.Faults == nil {
+		due = dueKinds(seed)
+		copy(kinds, due)
+	}
 	if slices.ContainsFunc(kinds, func(kind string) bool { return slices.Contains(severalGroups, kind) }) {
 		t.Groups = max(t.Groups, 2)
 	}
@@ -68,7 +73,11 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 	gap := time.Second << rnd.IntN(3)
 	for at := upTo(rnd, gap); at < length; at += 500*time.Millisecond + upTo(rnd, 2*gap) {
 		f := Fault{At: at, For: upTo(rnd, 4*time.Second), Seed: rnd.Uint64() >> 32}
-		switch kind := kinds[rnd.IntN(len(kinds))]; {
+		kind := kinds[rnd.IntN(len(kinds))]
+		if len(due) > 0 {
+			kind, due = due[0], due[1:]
+		}
+		switch {
 		case kind == Eviction && expiring: // the checker would miss its keys
 			continue
 		case slices.Contains(Sequences, kind):
@@ -82,6 +91,23 @@ func Plan(seed uint64, length time.Duration, focus Focus) Trial {
 		t.drawShape(rnd, focus)
 	}
 	return t
+}
+
+// duePerSeed is how many kinds of a seed take turns. It is the least that a seed has.
+const duePerSeed = 3
+
+// dueKinds returns the kinds of a seed's first faults. Each round of consecutive seeds has all kinds, in a new order. By chance alone,
+// some of them would be missing from 20 seeds in a row.
+func dueKinds(seed uint64) (due []string) {
+	all := swarmKinds()
+	count := uint64(len(all))
+	seeds := (count + duePerSeed - 1) / duePerSeed
+	round, turn := (seed-1)/seeds, (seed-1)%seeds
+	all = some(rand.New(rand.NewPCG(round, 2)), nil, all, len(all))
+	for i := range uint64(duePerSeed) {
+		due = append(due, all[(turn*duePerSeed+i)%count])
+	}
+	return due
 }
 
 // addWorkload adds a workload that suits one of the faults, unless the focus lists the workloads.
