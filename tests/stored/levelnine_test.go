@@ -12,6 +12,10 @@ import (
 // forwarded writes and of decisions.
 const levelNineSample = "level-9-wal.tar.gz"
 
+// levelNinePrepared is levelNineSample after snapshots, which groups 1 and 2 took during a decided transaction. That sets times to live
+// while all clocks are 8 hours ahead, so the snapshots have the time from which they count.
+const levelNinePrepared = "level-9-prepared-wal.tar.gz"
+
 func wantLevelNine(t *testing.T) {
 	t.Helper()
 	conn, err := cluster.Dial("127.0.0.1:6301")

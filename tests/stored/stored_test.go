@@ -29,6 +29,7 @@ var collections = map[string]map[string]string{
 		"LLEN large:list": "2999", "LINDEX large:list 2998": "element 2999", "HLEN large:hash": "2999", "HSTRLEN large:hash field": "0",
 		"SCARD large:set": "2999", "ZCARD large:zset": "2999", "ZRANGE large:zset 1000 1000": "[member 1001]", "EXISTS going:set": "0", "LINDEX late:list 0": "after the snapshot",
 	},
+	levelNinePrepared: {"EXPIRETIME {a}late": "2799476061", "EXPIRETIME {b}late": "2799476061"},
 	"7c3eccf-wal.tar.gz": {
 		"XPENDING small:stream g": "[1 1-1 1-1 [[ann 1]]]", "XPENDING large:stream g": "[299 2-0 300-0 [[ann 298] [bob 1]]]", "XLEN large:stream": "399",
 		"XREVRANGE large:stream + - COUNT 1": "[[399-0 [n entry-399]]]", "XRANGE late:stream - +": "[[7-7 [f late]]]", "GEODIST places Oslo Bergen km": "305.2213",
@@ -106,7 +107,7 @@ func TestEarlierVersionsOpen(t *testing.T) {
 			if sample == levelEightSample {
 				wantLevelEight(t, client)
 			}
-			if sample == levelNineSample {
+			if sample == levelNineSample || sample == levelNinePrepared {
 				wantLevelNine(t)
 			}
 			if _, err := client.Must("SET", "key:1", "new"); err != nil {
