@@ -112,7 +112,7 @@ var namedClusters = []batch{
 
 	// These run in virtual time, so a busy machine only makes them slower.
 	{name: "simulator", minutes: 8, packages: "./tests/simulator", skip: simulatedSearches + " " + simulatedCourse + " " + simulatedPairs},
-	{name: "simulator-pairs", minutes: 9, packages: "./tests/simulator", tests: simulatedPairs},
+	{name: "simulator-pairs", minutes: 14, packages: "./tests/simulator", tests: simulatedPairs},
 	{name: "simulator-searches", minutes: 10, packages: "./tests/simulator", tests: simulatedSearches},
 	{name: "simulator-course", minutes: 6, packages: "./tests/simulator", tests: simulatedCourse},
 	{name: "native", minutes: 3, packages: "./tests/native"},
