@@ -65,7 +65,8 @@ func TestReferenceCommands(t *testing.T) {
 
 	p.Section(2, "Other variables")
 	p.Table([]string{"variable", "meaning"},
-		[]string{page.Code(passwordVariable), "the cluster's password. Commands with cluster flags have no flag for it, because all users of a machine can see its command lines. A node refuses to start with an empty value."},
+		[]string{page.Code(passwordVariable), "the cluster's password. Commands with cluster flags have no flag for it, " +
+			"because all users of a machine can see its command lines."},
 		[]string{page.Code(passwordFileVariable), "a file with the password in its first line"},
 		[]string{"`GOMAXPROCS`", "how many processors a node uses"},
 		[]string{"`GOGC`, `GOMEMLIMIT`", "when Go collects garbage. By default a node decides by the size of its data and by its container's memory limit."})

@@ -35,7 +35,7 @@ func TestReferenceFaults(t *testing.T) {
 	p.Table([]string{"fault", "example", "class", "what happens"}, rows...)
 
 	p.Section(2, "Messages")
-	p.Paragraph("`hold` and `discard` select requests by kind, sender, receiver and group. A node that starts learns these faults " +
+	p.Paragraph("`hold` and `discard` take these kinds. A node that starts learns these faults " +
 		"within its first milliseconds.")
 	p.Table([]string{"kind", "requests"},
 		[]string{"`entries`", "AppendEntries, except heartbeats"},
@@ -69,8 +69,8 @@ func TestReferenceFaults(t *testing.T) {
 	writeFaultDetails(p)
 
 	p.Section(2, "Classes")
-	p.Paragraph("`raftkv check --faults` takes classes, `all`, `none` and lines. " +
-		"A fault without a class comes only if it is named. With `--addr`, `all` leaves out `kill`, `pause`, `election` and `failover`.")
+	p.Paragraph("`raftkv check --faults` injects a fault without a class only if it is named. " +
+		"With `--addr`, `all` leaves out `kill`, `pause`, `election` and `failover`.")
 	rows = nil
 	for _, c := range classes {
 		rows = append(rows, []string{page.Code(string(c.Class)), page.Prose(c.Meaning)})
@@ -88,8 +88,8 @@ func TestReferenceFaults(t *testing.T) {
 // writeFaultDetails adds the sections that do not come from tables of the code.
 func writeFaultDetails(p *page.Page) {
 	p.Section(2, "Names")
-	p.Table([]string{"name", "nodes"},
-		[]string{"`leader`, `follower`, `voters`", "the leader of group 1, one follower, and all voters; `leader(2)` is that of group 2. " +
+	p.Table([]string{"[name](../faults.md#names-of-nodes)", "nodes"},
+		[]string{"`leader`, `follower`, `voters`", "the leader of group 1, one follower, and all voters. " +
 			"During an election the fault waits a few seconds"},
 		[]string{"`others(leader,n2)`", "all other nodes"},
 		[]string{"`LEADER`, `NODE`", "in `--faults` and scenarios: the leader of a random key in use, and a random other node. " +
@@ -101,13 +101,13 @@ func writeFaultDetails(p *page.Page) {
 			"`drop` loses all requests on a connection, which is harsher than packet loss. " +
 			"Faults of links never affect clients or healing"},
 		[]string{"`torn-write`, `lost-write`", "Both lose only an unacknowledged write, and are the same with `--log-store boltdb`"},
-		[]string{"`kill`, `pause`", "With `--for` the command stays in the foreground, and Ctrl-C undoes the fault. " +
+		[]string{"`kill`, `pause`", "With `--for` the command stays in the foreground. " +
 			"Overlapping faults last until the last one ends, or until `raftkv node start` or `node resume`"},
 		[]string{"`campaign`", "A leader, non-voter or pre-candidate refuses it, and a candidate continues its election. " +
 			"An isolated node soon is a pre-candidate, so use `discard entries` to get a candidate with a stale log"},
 		[]string{"`wipe`, `flip-log`, `flip-snapshot`", "A group that loses most replicas cannot be healed, " +
 			"so without `--force` a majority of each group must keep its data. " +
-			"Wait until a broken node votes again before you break the next. `wipe` refuses a folder that is in use outside `raftkv up`"})
+			"Wait until a broken node votes again before you break the next"})
 	p.Paragraph("A node that restarts learns the active faults from the others, except those of its disk.")
 
 	p.Section(2, "Faults of clients")

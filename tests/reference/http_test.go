@@ -56,7 +56,7 @@ func TestReferenceHTTP(t *testing.T) {
 	p := page.New("HTTP", "All requests that a node answers on its HTTP port.")
 	p.Paragraph("[The HTTP port](../http.md) shows how to use them.")
 	p.Paragraph("Any node answers any request for its cluster. Only the trace, digest, health, metrics and profiles are those of the node that you ask. " +
-		"If the cluster has a password, every request needs it unless it is marked \"open\": `curl -u :PASSWORD`, or a bearer token. " +
+		"If the cluster has a password, every request [needs it](../http.md#passwords) unless it is marked \"open\". " +
 		"Bodies are JSON, except the values of keys. Examples are in brackets. A node refuses parameters that this page does not list. " +
 		"`GET /v1/openapi.json` also has the statuses of each request.")
 	routes := httpapi.Routes()
@@ -76,12 +76,11 @@ func TestReferenceHTTP(t *testing.T) {
 			p.Paragraph("A ready node can serve reads of all groups in which it votes, and every slot has an owner. If it is loading or " +
 				"refuses writes, `problem` says why.")
 		case aboutFaults:
-			p.Paragraph("These need a node that runs with `--enable-faults`. [faults.md](faults.md) lists the faults.")
+			p.Paragraph("These need [permission](../faults.md#permission). [faults.md](faults.md) lists the faults.")
 		case aboutProfiles:
 			p.Paragraph("These need a node that runs with `--pprof`.")
 		}
 		var rows [][]string
-		var local []string
 		for _, r := range routes {
 			if sectionOf(r) != section {
 				continue
@@ -90,9 +89,6 @@ func TestReferenceHTTP(t *testing.T) {
 			open := ""
 			if !r.Password {
 				open = " (open)"
-			}
-			if r.Local {
-				local = append(local, request)
 			}
 			rows = append(rows, []string{"**" + request + "**" + open, r.Does})
 			for _, x := range r.Parameters {
@@ -104,9 +100,6 @@ func TestReferenceHTTP(t *testing.T) {
 			}
 		}
 		p.Table([]string{"request or parameter", "meaning"}, rows...)
-		if len(local) > 0 {
-			p.Paragraph("If the cluster has no password, these are taken only from the node's own machine: " + strings.Join(local, ", ") + ".")
-		}
 	}
 
 	p.Section(2, "Answers")

@@ -28,14 +28,15 @@ import (
 // Tests of each are in tests/limits and tests/timelimits, and beside the code.
 func TestReferenceLimits(t *testing.T) {
 	p := page.New("Limits", "The limits for clients, and the effect of exceeding them.")
-	p.Paragraph(`"Guests" are clients that have not given the cluster's password. Sizes are for one client or command unless the table says otherwise. A refused command has no effect.`)
+	p.Paragraph(`"Guests" are clients that have not given the cluster's password. ` +
+		"Sizes are for one client or command unless the table says otherwise. " +
+		"Operations has the limits of a node's [memory](operations.md#memory-in-a-container) and [disk](operations.md#full-disks).")
 	const (
 		guests   = "Redis, guests"
 		redis    = "Redis"
 		commands = "commands"
 		scripts  = "scripts"
 		web      = "HTTP"
-		all      = "node"
 		refused  = "refused"
 		ended    = "disconnected"
 	)
@@ -43,7 +44,8 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{guests, "time to log in, or to begin TLS", duration(redisserver.DefaultLoginTimeout), "", ended},
 		[]string{guests, "arguments of a command", fmt.Sprint(inbox.UnauthenticatedMaxArgs), "", ended},
 		[]string{guests, "an argument; a command", size(inbox.UnauthenticatedMaxArgBytes) + "; " + size(budget.Free), "", ended},
-		[]string{guests, "how long a client that has not logged in is safe when the node is full", duration(redisserver.UnauthenticatedGrace), "", "the oldest one makes room for a new client"},
+		[]string{guests, "how long a guest is safe when the node is full", duration(redisserver.UnauthenticatedGrace), "",
+			"the oldest one makes room for a new client"},
 
 		[]string{redis, "connections", fmt.Sprint(node.DefaultMaxClients), "`--max-clients`", "new ones get an error"},
 		[]string{redis, "time without a command", "unlimited; TCP notices clients that have gone", "`--idle-timeout`", ended},
@@ -51,7 +53,7 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{redis, "a command's wait for a processor, behind other clients", duration(redisserver.AdmissionTimeout), "",
 			"`-BUSY`, except for blocking commands"},
 		[]string{redis, "input, replies and messages of all clients, also over HTTP, beyond " + size(budget.Free) + " of each for a client",
-			"[the budget](operations.md#memory-of-clients)", "`--client-memory`", "they wait; a reply as long as in the next row, then `-BUSY`"},
+			"[the budget](operations.md#memory-of-clients)", "`--client-memory`", "they wait"},
 		[]string{redis, "time without reading or sending while replies wait", duration(redisserver.DefaultWriteTimeout), "", ended},
 		[]string{redis, "commands sent before replies are read", size(redisserver.DefaultMaxAhead), "", "the node reads no more"},
 		[]string{redis, "channels, patterns and shard channels that a client listens to, of each", fmt.Sprint(pubsub.MaxSubscriptions), "", refused},
@@ -121,12 +123,7 @@ func TestReferenceLimits(t *testing.T) {
 		[]string{web, "time to send the body", duration(httpapi.BodyTimeout), "", ended},
 		[]string{web, "time without reading the answer", duration(httpapi.ReadTimeout), "", ended},
 		[]string{web, "time between two requests", duration(listener.WebIdleTimeout), "", ended},
-		[]string{web, "streams of events", fmt.Sprintf("%d, %d of them for guests", httpapi.MaxStreams, httpapi.GuestStreams), "", "status 503"},
 		[]string{web, "watches of keys", fmt.Sprint(httpapi.MaxWatches), "", "status 503"},
-
-		[]string{all, "keys and values", "unlimited; [in a container](operations.md#memory-in-a-container) about half of its memory",
-			"`--max-memory`", "writes get `-OOM`; reads and deletes go on"},
-		[]string{all, "free disk", size(node.DefaultMinFree), "`--min-free`", "writes are refused; deletes go on"},
 	)
 	p.Check(t, "limits.md", *update)
 }

@@ -34,7 +34,7 @@ var commandGroups = []struct{ group, title string }{
 func TestReferenceRedisCommands(t *testing.T) {
 	p := page.New("Redis commands", "All commands that a node answers on its Redis port, and how they differ from Redis 7.4 Cluster.")
 	p.Paragraph("[The Redis protocol](../redis.md) explains promises, errors, transactions and limits. " +
-		"Commands that are not on this page, such as those of modules, do not exist. `COMMAND DOCS NAME` shows the arguments of a command, and `CLIENT HELP` lists the commands that begin with `CLIENT`.")
+		"`COMMAND DOCS NAME` shows the arguments of a command, and `CLIENT HELP` lists the commands that begin with `CLIENT`.")
 	for _, part := range commandGroups {
 		p.Section(2, part.title)
 		var same []string

@@ -9,8 +9,8 @@ import (
 
 func TestReferenceLogTopics(t *testing.T) {
 	p := page.New("Topics of the log", "The topics of the lines in a node's log and in its trace.")
-	p.Paragraph("Each line has one topic, in the field `topic`. The log is `log/node.jsonl` in the node's folder, the trace `log/trace.jsonl` beside it. " +
-		"`logfilter --topic election,leadership` shows the lines of some topics, and `raftkv up --trace commit,store` limits the trace to some.")
+	p.Paragraph("Each line has one topic, in the field `topic`. " +
+		"The log is `log/node.jsonl` in the node's folder, the trace `log/trace.jsonl` beside it.")
 	var rows [][]string
 	for _, s := range eventlog.Subjects() {
 		rows = append(rows, []string{page.Code(s.Topic), page.Prose(s.Log), page.Prose(s.Trace)})
