@@ -29,7 +29,7 @@ import (
 func TestReferenceLimits(t *testing.T) {
 	p := page.New("Limits", "The limits for clients, and the effect of exceeding them.")
 	p.Paragraph(`"Guests" are clients that have not given the cluster's password. ` +
-		"Sizes are for one client or command unless the table says otherwise. " +
+		"Sizes are for one client or command unless the table says otherwise. A refused command has no effect. " +
 		"Operations has the limits of a node's [memory](operations.md#memory-in-a-container) and [disk](operations.md#full-disks).")
 	const (
 		guests   = "Redis, guests"
