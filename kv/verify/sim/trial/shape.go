@@ -96,7 +96,7 @@ func (t *Trial) drawShape(rnd *rand.Rand, focus Focus) {
 		add(0, smallLimits)
 		t.ReplayBudget = cmp.Or(t.ReplayBudget, 5*time.Millisecond)
 	}
-	first := []string{awkwardInstall, awkwardInstall, awkwardInstall, fullAtConflict, disruptedWrites}
+	first := []string{awkwardInstall, awkwardInstall, awkwardInstall, fullAtConflict, contendedKeys}
 	if t.Nodes > t.Copies {
 		first = append(first, slowWinner, slowWinner, slowWinner)
 	}
