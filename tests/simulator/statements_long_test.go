@@ -294,6 +294,7 @@ var causes = []struct {
 	{regexp.MustCompile(`^(n\d+) could not start: `), "stop", true, 0},
 	{regexp.MustCompile(`^(n\d+) was down, at least at first: `), "crash stop", true, 0},
 	{regexp.MustCompile(`^(n\d+) hung, or its machine failed: `), absent, true, 0},
+	{regexp.MustCompile(`^(n\d+) did not answer, and had refused connections$`), "crash stop", true, forever},
 	{regexp.MustCompile(`^(n\d+) did not answer; `), disturbed, false, 0},
 	{regexp.MustCompile(`^(n\d+) stepped down(?: for a later term|; the logs do not tell why)$`), "leads", true, detection},
 }
@@ -416,7 +417,7 @@ func (j *judge) incident(in incident) {
 			require(slices.ContainsFunc(pairs(nodeName.FindAllString(rest, -1)), failed), "they reached each other")
 		}
 		for _, node := range in.Nodes {
-			refused := slices.Contains(in.Then, node+" was down, at least at first: it refused connections")
+			refused := slices.Contains(in.Then, node+" did not answer, and had refused connections")
 			if strings.Contains(in.Text, " or did not answer ") && refused {
 				require(covered(disturbed, tolerance, node), node+" answered")
 				continue

@@ -102,7 +102,8 @@ func readTruth(t *testing.T, dir string) truth {
 		}
 	}
 	for _, x := range leaders {
-		if silent := (period{max(x.from, x.contact), x.to}); silent.length() > heartbeatInterval+tolerance {
+		// Raft's lease of 250 ms counts from its last heartbeat, and a read may have reached a majority one interval later.
+		if silent := (period{max(x.from, x.contact), x.to}); silent.length() >= 250*time.Millisecond-heartbeatInterval {
 			r.all = append(r.all, &fact{period: silent, kind: "no-majority", node: x.node})
 		}
 	}
