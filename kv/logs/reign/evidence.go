@@ -64,7 +64,8 @@ type lastHeard struct {
 }
 
 func (r *Reader) noteHeard(e *event.Event) {
-	if x := r.byTerm[termKey{e.Group.Value, e.Term.Value}]; x != nil && e.Msg == logline.FollowingEnds {
+	kept, known := r.current(e.Node).Groups[e.Group.Value] // a removed replica has missed nobody
+	if x := r.byTerm[termKey{e.Group.Value, e.Term.Value}]; x != nil && e.Msg == logline.FollowingEnds && (kept || !known) {
 		x.heard[strings.Clone(e.Node)] = lastHeard{r.current(e.Node), e.Time - e.Length(logline.HeardAgo)}
 	}
 }

@@ -98,7 +98,7 @@ func (r *Reader) noteAlive(e *event.Event) {
 	}
 	p.Last.Time, p.Last.Stream, p.Last.Raw = e.Time, e.Stream, append(p.Last.Raw[:0], e.Raw...)
 	p.refused, p.HasData = 0, p.HasData || e.Group.Value > 0
-	if e.Group.Set {
+	if e.Group.Set && e.Msg != logline.FollowingEnds { // that line also follows a removal
 		p.listens, p.Groups[e.Group.Value] = cmp.Or(p.listens, e.Time), e.Msg != logline.MovedAway
 	}
 	if e.Topic == "node" && e.Msg == logline.Stopped {

@@ -70,7 +70,7 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 			next.Cause = r.causeOfElection(x, next, known)
 		}
 	}
-	gaps := x.gapsAfter(end, until)
+	gaps := x.gapsAfter(end, until, next != nil)
 	g.addOutages(x, next, gaps, known)
 	x.Ended, x.Until = next != nil || len(gaps) > 0, end.Intersect(leadership.Before(until))
 	// A failure in the last seconds may be unnoticed, and a successor without a log may have won before the leader stepped down.
@@ -124,7 +124,7 @@ func (r *Reader) causeOfElection(x, next *Reign, known bool) string {
 const briefDoubt = int64(500 * time.Millisecond)
 
 // gapsAfter returns the time between the end of x and until. The part that is not Certain begins when other nodes missed the leader.
-func (x *Reign) gapsAfter(end leadership.Moment, until int64) (gaps []leadership.Period) {
+func (x *Reign) gapsAfter(end leadership.Moment, until int64, replaced bool) (gaps []leadership.Period) {
 	latest, brief := min(end.NotAfter, until), int64(0)
 	switch {
 	case latest < until:
@@ -137,8 +137,8 @@ func (x *Reign) gapsAfter(end leadership.Moment, until int64) (gaps []leadership
 			gaps = append(gaps, leadership.Period{Begin: leadership.Moment{NotBefore: since, NotAfter: latest}, To: latest})
 		}
 	}
-	if proven := (leadership.Period{Begin: end, To: until}); end.NotAfter <= until && (proven.Certain() || len(gaps) == 0) {
-		gaps = append(gaps, proven)
+	if p := (leadership.Period{Begin: end, To: until}); p.Certain() || end.NotAfter == until && gaps == nil && (replaced || !x.native()) {
+		gaps = append(gaps, p)
 	}
 	return gaps
 }

@@ -126,8 +126,7 @@ func (f *Finder) partitions(links []*failedLink, absences timeIndex[reign.Absenc
 			edges = append(edges, a.Begin.NotAfter, a.To)
 		}
 	}
-	slices.Sort(edges)
-	edges = slices.Compact(edges)
+	edges = slices.Compact(slices.Sorted(slices.Values(edges)))
 	index, last := newTimeIndex(links, func(l *failedLink) (from, to int64) { return l.from, l.to }), make(map[string]*Incident)
 	for i := 1; i < len(edges); i++ {
 		from, to := edges[i-1], edges[i]
@@ -158,9 +157,10 @@ func (f *Finder) partitions(links []*failedLink, absences timeIndex[reign.Absenc
 // extend lets a partition last until a time. It ranks above its links.
 func (t *Incident) extend(to int64, links []*failedLink, mayGoOn bool) {
 	t.To, t.Ongoing = to, mayGoOn
+	inOrder := slices.SortedFunc(slices.Values(links), func(a, b *failedLink) int { return cmp.Compare(a.from, b.from) })
+	t.since = min(t.since, max(inOrder[min(1, len(links)-1)].from, t.From-alertLag)) // one failed link is no partition yet
 	for _, l := range links {
 		t.Ongoing = t.Ongoing && l.ongoing
-		t.since = min(t.since, max(l.from, t.From-alertLag))
 		t.weight = max(t.weight, l.date(new(Incident)).weight+1)
 		if t.Kind == CutOff && !slices.Contains(l.parts, t) {
 			l.parts = append(l.parts, t)
