@@ -106,11 +106,15 @@ func (all truth) votes(node string, p period) bool {
 	})
 }
 
-// follows reports whether a node was a voter in a group that another one led at the beginning of p.
+// steadyTraffic is how long a link must carry heartbeats until its nodes no longer probe it as an idle one.
+const steadyTraffic = 4 * time.Second
+
+// follows reports whether a node was a voter in a group that another one had led for steadyTraffic at the beginning of p.
 func (all truth) follows(node, leader string, p period) bool {
 	at := period{p.from, p.from}
 	return slices.ContainsFunc(all, func(x *fact) bool {
-		return x.kind == "leads" && x.node == leader && x.touches(at) && slices.ContainsFunc(all, func(f *fact) bool {
+		steady := x.touches(at) && x.from <= p.from-steadyTraffic
+		return x.kind == "leads" && x.node == leader && steady && slices.ContainsFunc(all, func(f *fact) bool {
 			return f.kind == "voters" && f.node == leader && f.group == x.group && f.touches(at) && slices.Contains(f.voters, node)
 		})
 	})
