@@ -31,8 +31,8 @@ var differences = map[string]string{
 	"client|list":    "Sizes of buffers that are not measured are 0.",
 	"cluster|nodes":  "A replica has copies of slots of several masters, and is shown with one of them.",
 	"cluster|shards": listed,
-	"cluster|slot-stats": "As in Redis 8.2, for the slots that the node leads: key-count, and since it began to lead them network- " +
-		"bytes-in (of writes) and network-bytes-out (values that were read). There is no cpu-usec.",
+	"cluster|slot-stats": "As in Redis 8.2, for the slots that the node leads: key-count, and since it began to lead them " +
+		"network-bytes-in (of writes) and network-bytes-out (values that were read). There is no cpu-usec.",
 	"cluster|slots": listed,
 	"dbsize":        ofNode,
 	"copy":          apart,
