@@ -73,8 +73,8 @@ func (r *Reader) endReign(g *Group, x, next *Reign) {
 	gaps := x.gapsAfter(end, until, next != nil)
 	g.addOutages(x, next, gaps, known)
 	x.Ended, x.Until = next != nil || len(gaps) > 0, end.Intersect(leadership.Before(until))
-	// A failure in the last seconds may be unnoticed, and a successor without a log may have won before the leader stepped down.
-	if !x.Ended || !known && x.native() && x.Until.NotAfter > x.raft.contact {
+	// A failure in the last seconds may be unnoticed, and a missing log may show that the majority had left before the leader's last line.
+	if !x.Ended || x.native() && !r.complete(x.Until.NotAfter) && x.Until.NotAfter > x.raft.contact {
 		x.Until.NotBefore = leadership.Earliest
 	}
 	x.To = leadership.Period{Begin: x.Until}.From()
