@@ -237,3 +237,27 @@ func TestShutdownWaitsForTheCoordinator(t *testing.T) {
 		shutdown.Wait()
 	})
 }
+
+func TestShutdownWaitsForAProxiedPop(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		s := newShardedOn(t, 4, 3)
+		proxy := s.withoutCopy("a")
+		others := slices.DeleteFunc(slices.Clone(s.list), func(n *Node) bool { return n == proxy })
+		for _, g := range proxy.cluster.Groups() { // a leader would first wait for its clients
+			if g.Serving() {
+				_ = handOver(g, nil)
+			}
+		}
+		worker, producer := s.dial(proxy), s.dial(others[0])
+		var pop sync.WaitGroup
+		pop.Go(func() { worker.want("BRPOP a 0", "*2 $1 a $3 job") })
+		time.Sleep(time.Second)
+		for _, n := range others {
+			s.fault("slow-fsync " + n.ID() + " 150ms")
+		}
+		producer.want("RPUSH a job", ":1")
+		time.Sleep(20 * time.Millisecond)
+		s.stop(proxy)
+		pop.Wait()
+	})
+}

@@ -67,6 +67,13 @@ func (f *forwardedWaiters) remove(id uint64) (confirmed bool) {
 	return confirmed
 }
 
+// isConfirmed reports whether the leader may have popped for a client.
+func (f *forwardedWaiters) isConfirmed(id uint64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.byID[id] != nil && f.byID[id].confirmed
+}
+
 // ServeWaiting handles routing.Fence.Confirm from a leader: it responds with 1 if the client is still connected.
 func (s *Server) ServeWaiting(request []byte) ([]byte, error) {
 	if len(request) != 8 {
@@ -75,7 +82,7 @@ func (s *Server) ServeWaiting(request []byte) ([]byte, error) {
 	s.forwarded.mu.Lock()
 	defer s.forwarded.mu.Unlock()
 	w := s.forwarded.byID[binary.BigEndian.Uint64(request)]
-	if w == nil || w.conn.left() {
+	if w == nil || w.conn.left() || s.ctx.Err() != nil {
 		return []byte{0}, nil
 	}
 	w.confirmed = true
@@ -133,8 +140,14 @@ func (b *blockedCommand) decodeRemoteReply(answer []byte) kv.Reply {
 // awaitAnswer forwards the request and watches the client's connection until the request ends. unblocked is the reply
 // that a CLIENT UNBLOCK has asked for meanwhile, or nil.
 func (c *conn) awaitAnswer(to routing.RemoteGroup, e proxiedRequest, b *blockedCommand) (answer []byte, unblocked *kv.Reply, err kv.ReplyError) {
-	ctx, cancel := context.WithCancel(c.server.ctx)
+	ctx, cancel := context.WithCancel(c.server.requests)
 	defer cancel()
+	// A shutdown waits only for an element that may be on its way. It confirms no further ones.
+	defer context.AfterFunc(c.server.ctx, func() {
+		if !c.server.forwarded.isConfirmed(e.Waiter) {
+			cancel()
+		}
+	})()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
