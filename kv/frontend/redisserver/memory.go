@@ -99,6 +99,9 @@ func (c *conn) admitInput() bool {
 	if !c.bulky.Load() && (c.inbox.Grown() || cap(c.out) > idleOutputBytes || cap(c.turn.steps) > idleSteps) {
 		c.bulky.Store(true)
 	}
+	if c.inbox.Unauthenticated { // writes before a RESET may have widened it
+		c.inbox.Narrow()
+	}
 	need := c.inputCredit(c.inbox.Need())
 	if need <= budget.Free && !holds {
 		return true

@@ -42,6 +42,13 @@ func TestUnauthenticatedLimits(t *testing.T) {
 		p.want("RESET")
 		p.send("AUTH", "secret")
 		p.want("OK")
+		// Writes widen the next read if they fill the first buffer, of 4 KiB.
+		p = w.member(t, "secret")
+		write := resp.AppendCommand(nil, "SET", "k", strings.Repeat("v", 4040))
+		p.Write(resp.AppendCommand(resp.AppendCommand(write, "RESET"), "AUTH", "secret"))
+		p.want("OK")
+		p.want("RESET")
+		p.want("OK")
 	})
 }
 
