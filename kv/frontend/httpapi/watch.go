@@ -69,10 +69,11 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request) {
 	s, account := newStream(w, r), budget.FromContext(r.Context())
 	for position := ""; ; {
 		batch, err := changes.Next(r.Context(), watchKeepAlive)
-		if err != nil || !account.Acquire(r.Context(), budget.Replies, batch.Size()) {
+		ended := err != nil || !account.Acquire(r.Context(), budget.Replies, batch.Size())
+		h.throttle.Wait() // also at the end: all clients may leave at once, and closing a connection takes time
+		if ended {
 			return // the client goes on elsewhere
 		}
-		h.throttle.Wait()
 		now, err := h.opts.Access.Revalidate(u)
 		if err != nil || !now.May(access.Read) {
 			return
