@@ -26,8 +26,8 @@ import (
 // This file generates the journals of what feature level 8 adds. Rare states are reached by fixed sequences, and their
 // combinations by random entries. The hash covers no replies, so commands run in sessions, which keep them.
 
-// writeLevelEight returns those journals, and fails if they lack one of the states that they are meant to have. full adds
-// the entries of several megabytes, and more random ones.
+// writeLevelEight returns those journals and the ones of level 9, and fails if they lack one of the states that they are meant to
+// have. full adds the entries of several megabytes, and more random ones.
 func writeLevelEight(t *testing.T, full bool) (out []*journal) {
 	reached := map[string]int{}
 	write := func(group uint32, level int, parts ...func(*levelEightGenerator)) {
@@ -49,6 +49,8 @@ func writeLevelEight(t *testing.T, full bool) (out []*journal) {
 	write(1, agreed.NewestLevel,
 		(*generator).exactLimits, (*generator).sharedLimits, (*generator).changedCommands, (*generator).stagedRestores)
 	write(shard.Controller, agreed.NewestLevel, (*generator).decisions)
+	write(1, agreed.BoundsLevel, (*generator).rulesOfLevelNine, (*generator).raiseToLevelNine, (*generator).rulesOfLevelNine)
+	write(1, agreed.NewestLevel, (*generator).randomHeaders, (*generator).randomEntries)
 	if full {
 		write(1, agreed.StreamsLevel, (*generator).raiseWithLargeReplies, (*generator).largeEntries)
 	}
@@ -65,6 +67,7 @@ type levelEightGenerator struct {
 	reached map[string]int
 	entries int           // how many random ones to write
 	limit   execute.Usage // of the next entry
+	header  func(*Entry)  // sets the fields of level 9 in each entry; it may be nil
 	last    TxID          // of the last step
 	clients int
 }
@@ -81,6 +84,9 @@ func (w *levelEightGenerator) write(kind EntryKind, commands ...[]byte) string {
 	s, entry := w.m.state, Entry{Kind: kind, Clock: w.clock, Limit: w.limit}
 	before, displaced := s.tx, s.store.Displaced()
 	w.limit = execute.Usage{}
+	if w.header != nil {
+		w.header(&entry)
+	}
 	replies := text(kv.ArrayReply(w.record(append(entry.AppendHeader(nil), bytes.Join(commands, nil)...))...))
 	says := func(part kv.ReplyError) bool { return strings.Contains(replies, string(part)) }
 	ended := before.Prepared != nil && before.Prepared != s.tx.Prepared

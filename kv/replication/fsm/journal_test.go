@@ -225,6 +225,9 @@ func (s *state) hash(known *sums) uint64 {
 	if s.level >= agreed.TransactionsLevel { // the hashes of earlier levels must stay as they are
 		s.hashLevelEight(h, known)
 	}
+	if p := s.tx.Prepared; p != nil && s.level >= agreed.LatestTimeLevel {
+		fmt.Fprintln(h, p.Latest)
+	}
 	return h.Sum64()
 }
 
