@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the number of this release. .ci/package/version.sh reads this line.
-const Version = "1.5.0"
+const Version = "1.6.0"
 
 // Describe returns a program's version and, if it is known, its commit: "1.0.0 0123456789ab". The commit distinguishes builds
 // of one version. The arguments come from the linker; empty ones default to Version and to the commit that Go has recorded.
