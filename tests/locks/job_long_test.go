@@ -3,6 +3,7 @@
 package locks
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -154,6 +155,18 @@ func (j *job) pid(name string) (pid int) {
 	return pid
 }
 
+// stop returns when SIGSTOP has taken effect. Until then a process's other threads go on.
+func (j *job) stop(pid int) {
+	j.must(syscall.Kill(pid, syscall.SIGSTOP))
+	cluster.Eventually(j.t, "the process stops", func() error {
+		state, err := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output()
+		if err == nil && !strings.Contains(string(state), "T") {
+			err = fmt.Errorf("its state is %s", state)
+		}
+		return err
+	})
+}
+
 func (j *job) press(keys string) {
 	_, err := io.WriteString(j.keyboard, keys)
 	j.must(err)
@@ -179,7 +192,9 @@ func (j *job) working() bool {
 // wantNextHolderAlone takes the lock, and fails if the work still runs at that moment.
 func (j *job) wantNextHolderAlone() {
 	j.t.Helper()
-	l, err := j.client.Lock(cluster.Patient(j.t), j.lockName(), jobTTL)
+	ctx, cancel := context.WithTimeout(j.t.Context(), cluster.Patience)
+	defer cancel()
+	l, err := j.client.Lock(ctx, j.lockName(), jobTTL)
 	j.must(err)
 	if j.working() {
 		j.t.Error("the first holder's work runs beside the next holder")
