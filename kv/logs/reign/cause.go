@@ -5,8 +5,9 @@ import "slices"
 // absenceOf returns the exit or the stall in which the leader had lost its role by a time. ended is false if the role may last.
 func (r *Reader) absenceOf(x *Reign, lost int64, ended bool) (reason Ending) {
 	exit, exited := r.exit(x.raft.process)
-	// A leader of an old release may have stepped down before the crash.
-	if exited && x.silentAt(lost) && exit.Begin.NotAfter <= lost && (!x.raft.old.refused || exit.Kind != Crashed) {
+	// A leader of an old release may have stepped down before its exit. Only a closed transport can be part of that, if it is a stop.
+	early := x.raft.old.refused == notLeader || x.raft.old.refused == closedTransport && exit.Kind == Crashed
+	if exited && x.silentAt(lost) && exit.Begin.NotAfter <= lost && !early {
 		reason = exit.Ending
 	}
 	for _, s := range x.raft.process.stalls {
@@ -40,8 +41,8 @@ func (r *Reader) explain(g *Group, x, next *Reign, until int64, adjacent bool) E
 		return heardAgain || (adjacent || t.Node == lines.successor) && t.Time < lines.followed[t.Node]
 	})
 	own := Ending{Proof: lines.stepDown}
-	if lines.old.refused && !x.Ended {
-		own.Proof = lines.old.refusal
+	if lines.old.refused != notRefused && !x.Ended {
+		own.Proof = lines.old.proof
 	}
 	for _, kind := range []Kind{Failed, Stopped, Resigned, LostQuorum, HandedOver} {
 		reason, logged := lines.reasons[kind]

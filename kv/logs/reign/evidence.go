@@ -49,7 +49,7 @@ func (r *Reader) silence(x *Reign, until int64) leadership.Moment {
 		m.NotAfter = exit.Begin.NotAfter
 	}
 	// A replica stops or fails before its process ends, and old releases do not log every step down.
-	steppedDown := exited && exit.Kind == Stopped || x.raft.reasons[Failed].Kind != "" || x.raft.old.refused
+	steppedDown := exited && exit.Kind == Stopped || x.raft.reasons[Failed].Kind != "" || x.raft.old.refused != notRefused
 	// The last line of an idle leader is a useless bound, once its followers give a close one.
 	if steppedDown || x.raft.missedSince(until) != 0 && min(m.NotAfter, until)-last > Precision {
 		m.NotBefore = leadership.Earliest

@@ -19,10 +19,21 @@ const shortestSilence = int64((250 - 100) * time.Millisecond)
 // longestSilence is above twice the timeout of raftkv's slowest profile. A follower that times out has heard its leader within it.
 const longestSilence = int64(10 * time.Second)
 
+// refusal is why a leader's own process has refused its heartbeats. A greater one proves more.
+type refusal int
+
+const (
+	notRefused      refusal = iota
+	closedTransport         // its replica or its node has stopped
+	notLeader               // it has stepped down
+)
+
+var refusals = map[string]refusal{"the transport is closed": closedTransport, "node is not the leader": notLeader}
+
 type oldEvidence struct {
 	lastLine  int64            // of the leader's process before the next election
-	refused   bool             // a heartbeat has failed because its reign had ended, which may be an earlier one
-	refusal   Evidence         // the last line about that
+	refused   refusal          // a heartbeat has failed because its reign had ended, which may be an earlier one
+	proof     Evidence         // the last line about that
 	unreached map[string]int64 // when it last failed to contact each follower
 }
 
@@ -30,11 +41,11 @@ type oldEvidence struct {
 func (x *raftEvidence) noteFailedRequest(e *event.Event) {
 	if e.Msg == logline.RaftNoContact {
 		x.old.unreached[strings.Clone(shard.NodeOf(e.Text("server-id")))] = e.Time
-		x.old.refused = false // it still leads, so the closed transport was that of a follower
+		x.old.refused = notRefused // it still leads, so the closed transport was that of a follower
 	}
 	if e.Msg == "failed to heartbeat to" && !x.process.logsEnds && x.reasons[Resigned].Kind == "" {
-		if failure := e.Text("error"); failure == "node is not the leader" || failure == "the transport is closed" {
-			x.old.refused, x.old.refusal = true, EvidenceOf(e, "failed to send a heartbeat: "+failure)
+		if failure := e.Text("error"); refusals[failure] != notRefused {
+			x.old.refused, x.old.proof = max(x.old.refused, refusals[failure]), EvidenceOf(e, "failed to send a heartbeat: "+failure)
 		}
 	}
 }

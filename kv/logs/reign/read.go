@@ -33,7 +33,7 @@ type raftEvidence struct {
 	rejoined    []Evidence          // of those that have
 	candidacies map[string]Evidence // the last one of each node
 	followed    map[string]int64    // when each node last became a follower, also by a restart
-	missed      int64               // the first election timeout after the last line of the leader, unless a follower has returned since
+	missed      int64               // the first election timeout after the last line of the leader, unless a follower has heard it since
 }
 
 // Event takes the next line.
@@ -96,7 +96,7 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 	case logline.RaftLeads, logline.Serves:
 		term := cmp.Or(e.Term.Value, r.terms[key])
 		if leads && (e.Msg == logline.Serves || term != 0 && r.reigns[i].Term == term) {
-			r.reigns[i].Term, r.reigns[i].raft.old.refused = term, false
+			r.reigns[i].Term, r.reigns[i].raft.old.refused = term, notRefused
 			r.byTerm[termKey{key.group, term}] = r.reigns[i].raft
 			delete(r.reigns[i].raft.reasons, HandedOver) // it has failed
 			return
@@ -214,6 +214,10 @@ func (r *Reader) noteFollower(e *event.Event) {
 		}
 		if followed {
 			x.timeouts = append(x.timeouts, EvidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
+		}
+	case logline.RaftHasLeader: // the candidate may be cut off alone; otherwise this follower will time out too
+		if shard.NodeOf(e.Text("leader-id")) == leader {
+			x.missed = 0
 		}
 	case logline.RaftFollows:
 		x.followed[strings.Clone(e.Node)] = e.Time

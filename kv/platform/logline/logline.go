@@ -118,6 +118,7 @@ const (
 	RaftAddedPeer = "added peer, starting replication"
 	RaftStepsDown = "failed to contact quorum of nodes, stepping down"
 	RaftTimeout   = "heartbeat timeout reached, starting election"
+	RaftHasLeader = "rejecting pre-vote request since we have a leader"
 	RaftNoContact = "failed to contact"
 	RaftRemoved   = "removed ourself, shutting down"
 	// RaftSnapshotLater is in the error of a snapshot that is tried again after a change of members.
