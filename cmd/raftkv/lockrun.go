@@ -131,7 +131,7 @@ func (r *lockedRun) terminateBy(s os.Signal) {
 func (r *lockedRun) handle(e guard.Event) {
 	switch e.Kind {
 	case guard.Stopped: // a pager suspends itself at Ctrl-Z
-		r.guard.Resume()
+		r.guard.ResumeCommand()
 	case guard.Exited:
 		r.guard.Detach()
 	case guard.Lingering:

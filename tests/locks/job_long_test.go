@@ -155,18 +155,6 @@ func (j *job) pid(name string) (pid int) {
 	return pid
 }
 
-// stop returns when SIGSTOP has taken effect. Until then a process's other threads go on.
-func (j *job) stop(pid int) {
-	j.must(syscall.Kill(pid, syscall.SIGSTOP))
-	cluster.Eventually(j.t, "the process stops", func() error {
-		state, err := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output()
-		if err == nil && !strings.Contains(string(state), "T") {
-			err = fmt.Errorf("its state is %s", state)
-		}
-		return err
-	})
-}
-
 func (j *job) press(keys string) {
 	_, err := io.WriteString(j.keyboard, keys)
 	j.must(err)

@@ -42,6 +42,14 @@ func TestTerminalCtrlZHasNoEffect(t *testing.T) {
 	j.sees("exit code 0.")
 }
 
+// A pager does that at Ctrl-Z.
+func TestCommandThatSuspendsItselfGoesOn(t *testing.T) {
+	withAndWithoutTerminal(t, "SIGSTOP", func(j *job, terminal bool) {
+		j.start(terminal, `$LOCK sh -c 'kill -STOP $$; exit 3'; echo "exit code $?."`)
+		j.sees("exit code 3.")
+	})
+}
+
 func TestTerminalCtrlCEndsElect(t *testing.T) {
 	j := newJob(t)
 	j.startCommand(true, "$ELECT", "sh work.sh & wait") // a background process ignores SIGINT

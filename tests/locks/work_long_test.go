@@ -91,9 +91,6 @@ func TestWorkEndsIfRaftkvCannotAct(t *testing.T) {
 			withAndWithoutTerminal(t, name+"/"+event, func(j *job, terminal bool) {
 				raftkv := j.startCommand(terminal, "$LOCK", fmt.Sprintf(script, "stubborn"))
 				j.settle()
-				if event == "group stopped" {
-					j.stop(raftkv) // first: it continues its whole group, and so itself, if it still sees the command stop
-				}
 				j.must(send(raftkv))
 				j.wantNextHolderAlone()
 				if event == "stopped" || event == "group stopped" {

@@ -158,6 +158,16 @@ func (g *Guard) Resume() {
 	}
 }
 
+// ResumeCommand answers Stopped. It spares the caller's process group: a SIGSTOP to that group may have reached the command first, and
+// SIGCONT would cancel it for the caller.
+func (g *Guard) ResumeCommand() {
+	if g.request.AtTerminal {
+		_ = syscall.Kill(g.command, syscall.SIGCONT)
+	} else {
+		g.Resume()
+	}
+}
+
 // Wait returns how the command has ended, or why it could not start. Events must be closed.
 func (g *Guard) Wait() (Result, error) {
 	if g.last.Kind == 0 && g.command != 0 { // before the guard is reaped, because the tree needs its start time
