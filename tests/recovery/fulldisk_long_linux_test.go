@@ -21,6 +21,8 @@ import (
 
 // These tests follow "If the disk is full" in docs/operating.md, with the default cluster on a file system that is really full.
 
+const minFree = 128 << 20 // the default of --min-free
+
 type smallCluster struct {
 	t          *testing.T
 	disk       smalldisk.Disk
@@ -32,7 +34,13 @@ func startOnSmallDisk(t *testing.T, mebibytes int64) *smallCluster {
 	t.Helper()
 	c := &smallCluster{t: t, disk: smalldisk.Mount(t, mebibytes<<20)}
 	c.data = filepath.Join(c.disk.Dir, "data")
-	t.Cleanup(func() { c.run("down") })
+	t.Cleanup(func() {
+		if t.Failed() {
+			status, _ := cluster.Run(t, "status", "--data", c.data)
+			t.Logf("%d KiB are free, and the status is:\n%s", c.disk.Free()>>10, status)
+		}
+		c.run("down")
+	})
 	c.run("up", "--detach", "--ports=auto", cluster.Steady)
 	local, err := localcluster.Open(c.data, cluster.Binary(t))
 	if err != nil {
@@ -98,15 +106,16 @@ func (c *smallCluster) await(pattern string, args ...string) {
 	})
 }
 
-// awaitAdvice waits until the status matches a pattern, and returns the submatches. Meanwhile the other program leaves only so many
-// bytes, also of the space that the nodes free by themselves.
+// awaitAdvice waits until the status matches a pattern, and returns the submatches, of which the first is the MiB that writes need.
+// Meanwhile the other program leaves only so many bytes, also of the space that the nodes free by themselves. A node's measurement
+// may be 100 ms old, so advice that still counts on that space is not taken.
 func (c *smallCluster) awaitAdvice(pattern string, leave int64) (match []string) {
 	c.t.Helper()
 	cluster.Eventually(c.t, "the status says "+pattern, func() error {
 		c.disk.Leave(leave)
 		out, _ := cluster.Run(c.t, "status", "--data", c.data) // its exit code tells of the full disk
 		match = regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(strings.Fields(out), " "))
-		if match == nil {
+		if match == nil || leave+c.bytes(match[1]) <= minFree {
 			return fmt.Errorf("%s", out)
 		}
 		return nil
@@ -143,13 +152,19 @@ func (c *smallCluster) write(keys int) (n int) {
 	return n
 }
 
-func (c *smallCluster) free(mebibytes string) {
+func (c *smallCluster) bytes(mebibytes string) int64 {
 	c.t.Helper()
 	n, err := strconv.ParseInt(mebibytes, 10, 64)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.disk.Leave(c.disk.Free() + n<<20)
+	return n << 20
+}
+
+func (c *smallCluster) free(mebibytes string) {
+	c.t.Helper()
+	c.t.Logf("freeing %s MiB", mebibytes)
+	c.disk.Leave(c.disk.Free() + c.bytes(mebibytes))
 }
 
 // On the smaller disk all data is in the segments that take appends. On the larger one nine logs begin a segment near the mark.
@@ -220,8 +235,8 @@ func TestAdviceCoversANodeThatLags(t *testing.T) {
 	c.free(c.awaitAdvice(`Free (\d+) MiB, or delete keys; writes resume automatically\. n3 lags`, 20<<20)[1])
 	c.awaitEqualLogs()
 	c.requestAll(http.MethodPost, "/v1/snapshots", "")
-	if free := c.disk.Free() >> 20; free < 128 {
-		t.Fatalf("%d MiB are free after the snapshots, which is below --min-free", free)
+	if free := c.disk.Free(); free < minFree {
+		t.Fatalf("%d MiB are free after the snapshots, which is below --min-free", free>>20)
 	}
 	c.await(fmt.Sprint(written), "DBSIZE")
 	c.await("OK", "SET", "kept", "2")
