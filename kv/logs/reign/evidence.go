@@ -1,6 +1,7 @@
 package reign
 
 import (
+	"slices"
 	"strings"
 
 	"raftkv/kv/logs/event"
@@ -82,6 +83,16 @@ func (r *Reader) unheard(x, next *Reign) leadership.Moment {
 		}
 	}
 	return leadership.Unheard(heard, len(next.raft.votes))
+}
+
+// timeoutOf returns a node's last timeout from a time on, unless it has returned to the leader. 0 means none.
+func (x *raftEvidence) timeoutOf(node string, from int64) int64 {
+	for _, t := range slices.Backward(x.timeouts) {
+		if t.Node == node && t.Time >= from {
+			return t.Time
+		}
+	}
+	return 0
 }
 
 // missedSince returns since when followers have missed a silent leader that had ended by latest, or 0 if it has written a line since.

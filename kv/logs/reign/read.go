@@ -109,6 +109,8 @@ func (r *Reader) noteRole(e *event.Event, native bool) {
 			if last := r.newest[key.group]; last > 0 {
 				previous := r.reigns[last-1].raft
 				previous.old.lastLine = previous.process.Last.Time
+				// A follower refuses pre-votes until its own timeout, which an election among five need not await.
+				previous.missed = cmp.Or(previous.missed, previous.timeoutOf(e.Node, r.current(e.Node).From))
 			}
 			r.newest[key.group] = len(r.reigns) + 1
 		}
@@ -215,7 +217,7 @@ func (r *Reader) noteFollower(e *event.Event) {
 		if followed {
 			x.timeouts = append(x.timeouts, EvidenceOf(e, "got no heartbeat from "+leader+" within its election timeout"))
 		}
-	case logline.RaftHasLeader: // the candidate may be cut off alone; otherwise this follower will time out too
+	case logline.RaftHasLeader: // the candidate may be cut off alone
 		if shard.NodeOf(e.Text("leader-id")) == leader {
 			x.missed = 0
 		}
