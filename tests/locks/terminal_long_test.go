@@ -42,10 +42,10 @@ func TestTerminalCtrlZHasNoEffect(t *testing.T) {
 	j.sees("exit code 0.")
 }
 
-// A pager does that at Ctrl-Z.
+// A pager does that at Ctrl-Z, also as a child of the command.
 func TestCommandThatSuspendsItselfGoesOn(t *testing.T) {
 	withAndWithoutTerminal(t, "SIGSTOP", func(j *job, terminal bool) {
-		j.start(terminal, `$LOCK sh -c 'kill -STOP $$; exit 3'; echo "exit code $?."`)
+		j.start(terminal, `$LOCK sh -c 'sleep 1 & kill -STOP $! $$; wait; exit 3'; echo "exit code $?."`)
 		j.sees("exit code 3.")
 	})
 }

@@ -158,15 +158,9 @@ func (g *Guard) Resume() {
 	}
 }
 
-// ResumeCommand answers Stopped. It spares the caller's process group: a SIGSTOP to that group may have reached the command first, and
-// SIGCONT would cancel it for the caller.
-func (g *Guard) ResumeCommand() {
-	if g.request.AtTerminal {
-		_ = syscall.Kill(g.command, syscall.SIGCONT)
-	} else {
-		g.Resume()
-	}
-}
+// ResumeCommand answers Stopped, and continues all processes of the command. It spares the caller: a SIGSTOP to their process group may
+// have reached the command first, and SIGCONT would cancel it for the caller.
+func (g *Guard) ResumeCommand() { g.send(order{Resume: true}) }
 
 // Wait returns how the command has ended, or why it could not start. Events must be closed.
 func (g *Guard) Wait() (Result, error) {

@@ -25,6 +25,7 @@ type order struct {
 	Terminate bool
 	Interrupt bool
 	Detach    bool
+	Resume    bool
 }
 
 // EventKind says what has happened to the command.

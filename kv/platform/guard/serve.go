@@ -176,6 +176,8 @@ func (s *server) obey(o order) {
 		s.result.Terminated = true
 	case o.Detach:
 		s.detach = true
+	case o.Resume:
+		s.processes.resume()
 	}
 }
 

@@ -136,6 +136,12 @@ func (t *tree) terminate(p process) {
 	_ = syscall.Kill(p.pid, syscall.SIGCONT) // a suspended process handles no signal
 }
 
+func (t *tree) resume() {
+	for _, p := range t.scan() {
+		_ = syscall.Kill(p.pid, syscall.SIGCONT)
+	}
+}
+
 // kill sends SIGKILL to all members, also to those that are forked meanwhile, and reports whether some still run.
 func (t *tree) kill() (running bool) {
 	killed := make(map[processID]bool)
