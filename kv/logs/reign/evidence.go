@@ -98,7 +98,8 @@ func (x *raftEvidence) timeoutOf(node string, from int64) int64 {
 // missedSince returns since when followers have missed a silent leader that had ended by latest, or 0 if it has written a line since.
 func (x *raftEvidence) missedSince(latest int64) (since int64) {
 	for _, h := range x.heard {
-		if h.at <= latest+Precision { // a message that arrived later was delayed
+		// A message that arrived later was delayed. Fewer followers than a quorum may have been cut off alone.
+		if h.at <= latest+Precision && len(x.heard) >= len(x.votes) {
 			since = max(since, h.at)
 		}
 	}

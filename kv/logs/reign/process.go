@@ -245,7 +245,7 @@ func (r *Reader) exit(p *Process) (a Absence, ended bool) {
 		a.Kind, a.Text, a.Proof.Text = Stopped, node+" exited with an error", logline.Stopped+": "+p.failure
 	case p.stopped:
 		a.Kind, a.Text, a.Proof.Text = Stopped, node+" was stopped", logline.Stopped
-	case a.Ongoing && p.refused == 0:
+	case a.Ongoing && (p.refused == 0 || p.killed == 0 && r.last-last <= Precision): // a stop closes the port before its last line
 		return a, false
 	case last-p.killed <= Precision:
 	case p.refused == 0:

@@ -3,6 +3,7 @@ package why
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"raftkv/kv/logs/reign"
 	"raftkv/kv/platform/logline"
@@ -147,12 +148,16 @@ func (f *Finder) answersOthers(s *silence) bool {
 	})
 }
 
-// longestQuiet is how long a process that is cut off may write nothing. If it has alerted already, it only repeats its lines.
+// idleProbe is idleProbeInterval of package diagnostics.
+const idleProbe = int64(10 * time.Second)
+
+// longestQuiet is how long a process that is cut off may write nothing. If only its own messages are lost, it still hears its leaders,
+// and may learn of that only by a probe. If it has alerted already, it only repeats its lines.
 func (f *Finder) longestQuiet(node string, p *reign.Process) int64 {
 	if f.alerted(node, p, p.From) {
 		return reign.RepeatDelay
 	}
-	return alertDelay
+	return idleProbe + alertDelay
 }
 
 // alerted reports whether a process has an open alert about a silent peer that lasted until a time or later.
