@@ -97,7 +97,7 @@ func (r *lockedRun) supervise(ctx context.Context, ending, suspending <-chan os.
 			r.terminateBy(s)
 		case <-cancelled:
 			cancelled = nil
-			r.terminateBy(pendingSignal(ending))
+			r.terminateBy(guard.PendingSignal(ending))
 		case <-lost:
 			lost, r.lostAt = nil, time.Now()
 			r.guard.SetDeadline(r.deadline())
@@ -107,7 +107,7 @@ func (r *lockedRun) supervise(ctx context.Context, ending, suspending <-chan os.
 			r.guard.Resume()
 		case e, open := <-r.guard.Events():
 			// Ctrl-C reaches the command too, whose exit must not overtake it.
-			if s := pendingSignal(ending); s != nil {
+			if s := guard.PendingSignal(ending); s != nil {
 				r.terminateBy(s)
 			}
 			if !open {
@@ -136,19 +136,6 @@ func (r *lockedRun) handle(e guard.Event) {
 		r.guard.Detach()
 	case guard.Lingering:
 		fmt.Fprintf(r.errs, "waiting for the command's processes to end: %s\n", strings.Trim(fmt.Sprint(e.PIDs), "[]"))
-	}
-}
-
-// pendingSignal returns a signal for the channel that this process has received, or nil.
-func pendingSignal(signals <-chan os.Signal) os.Signal {
-	barrier := make(chan os.Signal, 1)
-	signal.Notify(barrier, syscall.SIGTERM)
-	signal.Stop(barrier) // it waits until the runtime has passed on all signals that it has received
-	select {
-	case s := <-signals:
-		return s
-	default:
-		return nil
 	}
 }
 

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package guard
+
+// awaitHandlers cannot wait for other threads here.
+func awaitHandlers() {}
