@@ -115,7 +115,8 @@ func checkImage(e *engine) {
 
 // checkUpgrade opens the volumes of the earlier release's files with today's.
 func checkUpgrade(e *engine) {
-	e.shell(`old=$` + builtVariable + `/old
+	e.shell(`old=$` + builtVariable + `/` + composeRelease + `
+		docker tag golang:1.27 golang:1.26
 		mkdir "$old/programs" && cp "$old"/{raftkv,logfilter} "$old/programs" && cp -a source/docs/deploying/secret "$old/docs/deploying"
 		cd "$old/docs/deploying" && docker compose build n1 && docker compose up --wait
 		REDISCLI_AUTH=$(cat secret/password) redis-cli -p 6001 set release earlier && docker compose down`)

@@ -51,10 +51,10 @@ func need(t *testing.T, packages string, programs ...string) {
 	}
 }
 
-// inNamespaces reports whether the test runs in its namespaces. If not, it builds the programs, also those of oldCommit if given,
-// lets prepare add to their folder, and runs the test again in a child process. That has its own mounts, a network with only
-// loopback, and a PID namespace, so that no process outlives it.
-func inNamespaces(t *testing.T, oldCommit string, prepare ...func(built string)) bool {
+// inNamespaces reports whether the test runs in its namespaces. If not, it builds the programs, and those of each old commit in a
+// folder of that name, lets prepare add to them, and runs the test again in a child process. That has its own mounts, a network with
+// only loopback, and a PID namespace, so that no process outlives it.
+func inNamespaces(t *testing.T, oldCommits []string, prepare ...func(built string)) bool {
 	t.Helper()
 	if os.Getenv(builtVariable) != "" {
 		return true
@@ -68,12 +68,12 @@ func inNamespaces(t *testing.T, oldCommit string, prepare ...func(built string))
 		add(built)
 	}
 	build(t, source, built)
-	if oldCommit != "" {
-		unpack := exec.Command("sh", "-c", `git -C "$0" archive --prefix=old/ "$1" | tar -xC "$2"`, source, oldCommit, built)
+	for _, commit := range oldCommits {
+		unpack := exec.Command("sh", "-c", `git -C "$0" archive --prefix="$1/" "$1" | tar -xC "$2"`, source, commit, built)
 		if out, err := unpack.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		build(t, built+"/old", built+"/old")
+		build(t, built+"/"+commit, built+"/"+commit)
 	}
 	child := exec.CommandContext(t.Context(), "unshare", append(unshare, os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")...)
 	child.Env = append(os.Environ(), builtVariable+"="+built, "RAFTKV_TEST_PROGRAMS="+built)

@@ -49,7 +49,7 @@ type engine struct {
 	env []string
 }
 
-// onEngine runs a test on an engine in namespaces of its own. The programs of oldCommit are in the folder old of builtVariable.
+// onEngine runs a test on an engine in namespaces of its own. It also builds the programs of oldCommit.
 func onEngine(t *testing.T, oldCommit string, test func(*engine)) {
 	t.Helper()
 	need(t, "docker-compose=2.40", "docker-compose")
@@ -61,7 +61,7 @@ func onEngine(t *testing.T, oldCommit string, test func(*engine)) {
 			t.Skipf("NOT TRIED: it needs Debian's package docker.io: %v: %s", err, tail([]byte(out)))
 		}
 	}
-	if !inNamespaces(t, oldCommit, unpack) {
+	if !inNamespaces(t, []string{oldCommit}, unpack) {
 		return
 	}
 	built := os.Getenv(builtVariable)

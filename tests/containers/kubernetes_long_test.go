@@ -14,11 +14,13 @@ import (
 	"raftkv/kv/platform/logline"
 )
 
-// firstRelease is the commit of 1.0.0, whose manifest has a ConfigMap.
-const firstRelease = "67b85b9e"
+const (
+	firstRelease = "67b85b9e" // 1.0.0, whose manifest has a ConfigMap
+	lastRelease  = "a82de442" // 1.5.0, the newest one that runs beside it
+)
 
 func TestKubernetes(t *testing.T) {
-	onKubernetes(t, "", func(g *guide) {
+	onKubernetes(t, nil, func(g *guide) {
 		g.follow("Build the image")
 		g.follow("Start")
 		w := startWriter(t, g.kubelet, g.dir+"/certs/ca.crt")
@@ -49,8 +51,8 @@ func TestKubernetes(t *testing.T) {
 }
 
 func TestKubernetesUpgrade(t *testing.T) {
-	onKubernetes(t, firstRelease, func(g *guide) {
-		g.shell(`old=$` + builtVariable + `/old
+	onKubernetes(t, []string{firstRelease, lastRelease}, func(g *guide) {
+		g.shell(`old=$` + builtVariable + `/` + firstRelease + `
 			mkdir -p "$KUBELET/registry/raftkv" && cp "$old/raftkv" "$KUBELET/registry/raftkv"
 			cp "$old/docs/deploying/kubernetes.yaml" .
 			# Its pods fit one machine only if that is larger and has no host name.
@@ -60,7 +62,8 @@ func TestKubernetesUpgrade(t *testing.T) {
 			kubectl rollout status statefulset/raftkv`)
 		w := startWriter(t, g.kubelet, g.dir+"/certs/ca.crt")
 		w.verify(t, 3)
-		for _, section := range []string{"Build the image", "From the manifest of 1.0.0", "Replace a volume", "Upgrade"} {
+		g.shell("PATH=$" + builtVariable + "/" + lastRelease + ":$PATH\n" + commandsOf(t, files+"kubernetes.md", "Build the image"))
+		for _, section := range []string{"From the manifest of 1.0.0", "Replace a volume", "Upgrade"} {
 			g.follow(section)
 			w.verify(t, 3)
 		}
@@ -70,10 +73,10 @@ func TestKubernetesUpgrade(t *testing.T) {
 }
 
 // onKubernetes runs a test of kubernetes.md in namespaces of its own.
-func onKubernetes(t *testing.T, oldCommit string, test func(*guide)) {
+func onKubernetes(t *testing.T, oldCommits []string, test func(*guide)) {
 	t.Helper()
 	need(t, "etcd kubernetes-server kubernetes-client", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
-	if inNamespaces(t, oldCommit) {
+	if inNamespaces(t, oldCommits) {
 		test(newGuide(t))
 	}
 }
