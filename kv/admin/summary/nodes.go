@@ -177,6 +177,13 @@ func (c *Observer) isAlone(n *node, now int64) bool {
 	return len(others) > 0 && !n.reachesAny(others) && n.past.UptimeMS > peerTimeout
 }
 
+// campaignsAlone reports whether a node asks for votes and is alone, although it has had the time to reach another node.
+// After a start or a freeze, neither the node nor its peers have heard from each other yet.
+func (c *Observer) campaignsAlone(n *node, now int64) bool {
+	hadTime := func(n *node) bool { return n.state == CutOff || now-n.since >= peerTimeout }
+	return !n.indirect && n.campaigns() && c.isAlone(n, now) && hadTime(n) && slices.ContainsFunc(c.answeringBesides(n, now), hadTime)
+}
+
 // isCutOff reports whether a node is alone while other nodes reach each other, or has been alone ever since. Of two nodes without
 // contact, either may have the fault.
 func (c *Observer) isCutOff(n *node, now int64) bool {
@@ -221,7 +228,7 @@ func (c *Observer) listNodes(now int64, groups []Group) []Node {
 		switch {
 		case n.is(Up, Starting, CutOff):
 			is.Problem, is.Unsafe, is.Damaged = n.past.Problem, n.past.Unsafe, n.past.Damaged
-			is.Problems, is.Alone = n.past.Problems, !n.indirect && n.campaigns() && c.isAlone(n, now)
+			is.Problems, is.Alone = n.past.Problems, c.campaignsAlone(n, now)
 			is.Degraded, is.Version = n.past.Degraded, n.status.Version
 		case n.state == Dead:
 			is.ExitReason = n.howEnded()

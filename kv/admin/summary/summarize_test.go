@@ -281,6 +281,24 @@ func TestSummarize(t *testing.T) {
 			return a.pass(6000)
 		}, Critical, "Nothing can be written or read: n2 is not responding, n1 and n3 have no contact with another node, " +
 			"so no majority is connected.", "Service resumes when a majority reconnects.", "raftkv node start n2"},
+		"one is dead, and another has just woken up": {func(a *fakeCluster) Headline {
+			a.pass(5000)
+			a.gone["n1"], a.silent["n3"], a.leaders = true, true, map[uint32]string{}
+			a.cut["n3"], a.cutAt = true, a.now // its first message is still to come
+			a.pass(6000)
+			a.silent["n3"] = false
+			return a.pass(stepMS)
+		}, Degraded, "Group 1 has had no leader for 6 s: an election is in progress.",
+			"Requests for its keys are waiting. Group 2 has no leader: an election is in progress.", ""},
+		"one is dead, and another has just started": {func(a *fakeCluster) Headline {
+			a.pass(5000)
+			a.gone["n1"], a.gone["n3"], a.leaders = true, true, map[uint32]string{}
+			a.cut["n3"], a.cutAt = true, a.now
+			a.pass(6000)
+			a.gone["n3"], a.since["n3"] = false, a.now
+			return a.pass(stepMS)
+		}, Degraded, "Group 1 has had no leader for 6 s: an election is in progress.",
+			"Requests for its keys are waiting. Group 3 has had no leader for 6 s: an election is in progress.", ""},
 		"leaders without a majority go on, because a rule is off": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n2"], a.cut["n1"] = true, true
