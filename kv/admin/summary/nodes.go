@@ -180,7 +180,9 @@ func (c *Observer) isAlone(n *node, now int64) bool {
 // campaignsAlone reports whether a node asks for votes and is alone, although it has had the time to reach another node.
 // After a start or a freeze, neither the node nor its peers have heard from each other yet.
 func (c *Observer) campaignsAlone(n *node, now int64) bool {
-	hadTime := func(n *node) bool { return n.state == CutOff || now-n.since >= peerTimeout }
+	hadTime := func(n *node) bool {
+		return n.past.UptimeMS > peerTimeout && (n.previousState != Unresponsive || now-n.stateSeenAt > peerTimeout)
+	}
 	return !n.indirect && n.campaigns() && c.isAlone(n, now) && hadTime(n) && slices.ContainsFunc(c.answeringBesides(n, now), hadTime)
 }
 

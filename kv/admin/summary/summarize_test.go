@@ -281,6 +281,15 @@ func TestSummarize(t *testing.T) {
 			return a.pass(6000)
 		}, Critical, "Nothing can be written or read: n2 is not responding, n1 and n3 have no contact with another node, " +
 			"so no majority is connected.", "Service resumes when a majority reconnects.", "raftkv node start n2"},
+		"a new observer sees at once that the survivors have no contact": {func(a *fakeCluster) Headline {
+			a.gone["n2"], a.leaders = true, map[uint32]string{}
+			a.cut["n1"], a.cutAt = true, a.now-6000
+			a.silent["n1"], a.silent["n3"] = true, true // their first answers are on the way
+			a.pass(stepMS)
+			clear(a.silent)
+			return a.pass(1000)
+		}, Critical, "Nothing can be written or read: n2 is not responding, n1 and n3 have no contact with another node, " +
+			"so no majority is connected.", "Service resumes when a majority reconnects.", "raftkv node start n2"},
 		"one is dead, and another has just woken up": {func(a *fakeCluster) Headline {
 			a.pass(5000)
 			a.gone["n1"], a.silent["n3"], a.leaders = true, true, map[uint32]string{}

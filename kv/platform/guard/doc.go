@@ -20,7 +20,7 @@
 //   - On Linux the guard adopts orphans, so it finds every descendant. Elsewhere it reads the process table periodically, and misses
 //     a process that both leaves its group and loses its parent between two readings. At a terminal it also takes for the command's
 //     an orphan that appears in the caller's group.
-//   - Except on Linux, PendingSignal misses a signal whose thread is preempted within the handler.
+//   - Except on Linux without cgo, PendingSignal misses a signal whose thread is preempted within the handler.
 //   - If the guard is killed, the caller kills the processes that it can still find. If both are killed, only Linux kills the
 //     command, and not its children.
 package guard
