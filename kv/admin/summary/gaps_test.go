@@ -148,3 +148,18 @@ func TestYoungNodeWithoutMajorityIsNotStarting(t *testing.T) {
 		t.Errorf("n1 %s", s.Node("n1").State)
 	}
 }
+
+// `raftkv status` may begin while a node is frozen. The node then reads its clock at the end of a long wait, not in its middle.
+func TestFirstAnswerOfAFrozenLeader(t *testing.T) {
+	a := newFakeCluster()
+	a.now += 5000
+	a.lead(1, "n2", 340)
+	a.now += 5000
+	a.RecordStatus(a.now, a.status())
+	a.RecordAnswer("n1", a.now-500, a.now, a.past("n1"))
+	a.RecordAnswer("n2", a.now-2, a.now, a.past("n2"))
+	a.RecordAnswer("n3", a.now-2, a.now, a.past("n3"))
+	if gaps := a.Scene(a.now).Gaps; len(gaps) != 1 || gaps[0].OutageMS < 340 || gaps[0].OutageMS > 370 {
+		t.Errorf("%+v, want one gap of about 340 ms", gaps)
+	}
+}

@@ -19,6 +19,9 @@ const (
 	peerTimeout = int64(reports.AliveFor / time.Millisecond)
 	// startupGrace is how long a started node may take to find its groups' leaders.
 	startupGrace = 20_000 // ms
+	// maxRoundTrip is the part of a wait for an answer that counts as the network's. The rest has passed before the node read
+	// its clock, as when it was frozen.
+	maxRoundTrip = 50 // ms
 )
 
 // node is the observer's state for one node.
@@ -52,7 +55,7 @@ func (n *node) is(states ...State) bool { return slices.Contains(states, n.state
 
 func (n *node) recordAnswer(asked, now int64, past wire.Past) {
 	if n.answeredAt == 0 {
-		n.offset = (asked+now)/2 - past.NowMS
+		n.offset = now - min(now-asked, maxRoundTrip)/2 - past.NowMS
 	}
 	// It has read its clock between question and answer. What fits that stays, or all times would tremble.
 	n.offset = min(max(n.offset, asked-past.NowMS-1), now-past.NowMS+1)
