@@ -71,7 +71,7 @@ func (r *Reader) explain(g *Group, x, next *Reign, until int64, adjacent bool) E
 		last := lines.process.Last.Time
 		outlived := end.Kind == TimedOut && end.Proof.Time <= last
 		if ended && (end.Kind == "" && (t.Time <= lost || t.Time > last) || outlived && t.Time > last) {
-			end = Ending{TimedOut, t.Node + " got no heartbeat from " + x.Node, t}
+			end = endByTimeout(x, t)
 		}
 	}
 	if end.Kind != "" {
@@ -86,5 +86,16 @@ func (r *Reader) explain(g *Group, x, next *Reign, until int64, adjacent bool) E
 	if deposed, logged := lines.reasons[Deposed]; logged && deposed.Proof.Time <= lost {
 		return deposed
 	}
+	// A winner that has first voted in another follower's failed election has no timeout of its own that names the leader.
+	unanswered := slices.IndexFunc(timeouts, func(t Evidence) bool { return t.Time > lines.process.Last.Time && t.Time <= until })
+	if next != nil && end.Proof.Time == 0 && unanswered >= 0 {
+		t := timeouts[unanswered]
+		g.Evidence = append(g.Evidence, t)
+		return endByTimeout(x, t)
+	}
 	return end
+}
+
+func endByTimeout(x *Reign, timeout Evidence) Ending {
+	return Ending{TimedOut, timeout.Node + " got no heartbeat from " + x.Node, timeout}
 }
