@@ -30,7 +30,7 @@ func (r *Reader) termOf(x, next *Reign, until int64) leadership.Term {
 		t.Evidence = append(t.Evidence, leadership.After(x.To))
 	}
 	if x.silentAt(until) {
-		t.Evidence = append(t.Evidence, r.silence(x, until))
+		t.Evidence = append(t.Evidence, r.silence(x, next, until))
 	}
 	for _, s := range x.raft.process.stalls {
 		t.Stalls = append(t.Stalls, s.Period)
@@ -42,7 +42,7 @@ func (r *Reader) termOf(x, next *Reign, until int64) leadership.Term {
 func (x *Reign) silentAt(at int64) bool { return !x.Ended && x.raft.process.Last.Time <= at }
 
 // silence bounds the end of a silent leader by its last line and by its exit.
-func (r *Reader) silence(x *Reign, until int64) leadership.Moment {
+func (r *Reader) silence(x, next *Reign, until int64) leadership.Moment {
 	last := x.raft.process.Last.Time
 	m := leadership.After(last)
 	exit, exited := r.exit(x.raft.process)
@@ -52,10 +52,22 @@ func (r *Reader) silence(x *Reign, until int64) leadership.Moment {
 	// A replica stops or fails before its process ends, and old releases do not log every step down.
 	steppedDown := exited && exit.Kind == Stopped || x.raft.reasons[Failed].Kind != "" || x.raft.old.refused != notRefused
 	// The last line of an idle leader is a useless bound, once its followers give a close one.
-	if steppedDown || x.raft.missedSince(until) != 0 && min(m.NotAfter, until)-last > Precision {
+	latest := min(m.NotAfter, until)
+	idle := x.raft.missedSince(latest) != 0 && latest-last > Precision
+	if steppedDown || idle || x.outlivedTimeoutOf(next) {
 		m.NotBefore = leadership.Earliest
 	}
 	return m
+}
+
+// outlivedTimeoutOf reports whether the leader wrote its last line after its successor had timed out, and no follower tells when it
+// last heard the leader. That line may then be from after the loss of its majority.
+func (x *Reign) outlivedTimeoutOf(next *Reign) bool {
+	if next == nil || len(x.raft.heard) > 0 {
+		return false
+	}
+	timeout := x.raft.timeoutOf(next.Node, x.From)
+	return timeout != 0 && timeout <= x.raft.process.Last.Time
 }
 
 // lastHeard is when a follower last heard a leader.
