@@ -79,8 +79,8 @@ func helperCommand(password string, words ...string) (*exec.Cmd, io.Closer, erro
 	return c, trigger, err
 }
 
-// faultReport is a line of the output of `helper fault`. The first comes when the nodes have noted the fault, the
-// second when it is in effect. Faults that the nodes carry out have no lines, unless they fail.
+// faultReport is a line of the output of `helper fault`. The first comes just before the fault kills or pauses processes, the
+// second when it is in effect. A rolling restart has only the second. Faults that the nodes carry out have no lines, unless they fail.
 type faultReport struct {
 	Status wire.FaultStatus `json:"status"`
 	Error  string           `json:"error,omitempty"`
@@ -106,7 +106,7 @@ func helpWithFault(cmd *cobra.Command, local *localCluster, line string) error {
 	if err == nil {
 		c.BeforeStrike = func(st wire.FaultStatus) {
 			report(faultReport{Status: st})
-			_, _ = io.Copy(io.Discard, cmd.InOrStdin())
+			awaitEOF(cmd.InOrStdin(), replyTimeout)
 		}
 		c.AfterStrike = func() { report(faultReport{}) }
 		_, err = c.InjectFault(cmd.Context(), f, false)
@@ -115,6 +115,24 @@ func helpWithFault(cmd *cobra.Command, local *localCluster, line string) error {
 		report(faultReport{Error: err.Error()})
 	}
 	return err
+}
+
+// replyTimeout bounds the wait for a node to answer its client before a fault. The node may be paused, and the command that resumes
+// it needs the lock that the helper holds.
+const replyTimeout = 3 * time.Second
+
+// awaitEOF waits until the input ends, or for the timeout. Then the read stays blocked until the process exits, because a read of
+// standard input cannot be interrupted.
+func awaitEOF(input io.Reader, timeout time.Duration) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_, _ = io.Copy(io.Discard, input)
+	}()
+	select {
+	case <-ended:
+	case <-time.After(timeout):
+	}
 }
 
 // target returns a handle on the cluster that reports no progress.

@@ -128,6 +128,13 @@ func TestFaultsThroughNodes(t *testing.T) {
 	c.Heal()
 	want(0, "PING", "PONG")
 
+	// The node answers before the fault is in effect, and a HEAL at another node must not overtake the fault.
+	for _, line := range slices.Repeat([]string{"kill n3", "pause n3"}, 3) {
+		want(2, "RAFTKV.FAULT "+line, "")
+		want(0, "RAFTKV.FAULT HEAL", "")
+		want(2, "PING", "PONG")
+	}
+
 	want(0, "RAFTKV.FAULT cut leader n9", `ERR unknown node "n9" (nodes: n1, n2, n3)`) // so it has found the leader
 
 	begun := time.Now()
@@ -140,6 +147,31 @@ func TestFaultsThroughNodes(t *testing.T) {
 	c.Fault("kill-all for 100ms")
 	want(0, "PING", "refused", "closed")
 	serves(0)
+}
+
+// The test takes the place of a node that is paused after it has started the helper, and so never closes the helper's input.
+func TestHealWaitsForAFaultOfAPausedNode(t *testing.T) {
+	installPrograms(t)
+	c := kvtest.Start(t)
+	helper := exec.CommandContext(t.Context(), "raftkv", "helper", "fault", c.Dir, "kill n3")
+	input, err := helper.StdinPipe()
+	output, err2 := helper.StdoutPipe()
+	if err := errors.Join(err, err2, helper.Start()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := bufio.NewReader(output).ReadString('\n'); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.CommandContext(t.Context(), "raftkv", "fault", "heal", "--data", c.Dir).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "n3 is running again") {
+		t.Errorf("heal: %v\n%s", err, out)
+	}
+	if err := errors.Join(input.Close(), helper.Wait()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := cluster.DoAt(c.Nodes[2].Standalone, "PING"); err != nil {
+		t.Errorf("n3 is down after the heal: %v", err)
+	}
 }
 
 func TestExecReportsTheUseOfFaults(t *testing.T) {

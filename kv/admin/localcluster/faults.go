@@ -13,6 +13,7 @@ import (
 // may all nodes that know of it.
 //
 //   - A fault is written before its signal is sent, and the file stays locked until the signal has taken effect.
+//   - Code that ends faults waits for that lock, so it cannot miss a fault whose signal is still to come.
 //   - A node keeps its faults, also those that have ended, until it runs again. A running node has none.
 
 // Fault is a fault that has killed or paused a node.
@@ -40,7 +41,9 @@ func (n *Node) DownByFault() bool {
 
 // InjectFault records a fault, and kills or pauses nodes at the same time. Without ids it affects all nodes but those that have
 // exited for another reason. A duration of 0 is unlimited. It is no error to pause a dead node.
-func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration) error {
+//
+// If beforeSignal is not nil, it is called once the fault is recorded. It holds the lock, so it must return within a few seconds.
+func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration, beforeSignal func()) error {
 	signal := c.Kill
 	if fault.Pauses {
 		signal = c.Pause
@@ -66,16 +69,32 @@ func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration)
 		if err := f.write(filepath.Join(c.dir, fileName)); err != nil {
 			return err
 		}
+		if beforeSignal != nil {
+			beforeSignal()
+		}
 		errs := calls.FanOut(ids, signal)
 		return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrNotRunning) })...)
 	})
 }
 
+// SettledNodes is Nodes that first waits for a fault that is being injected.
+func (c *Cluster) SettledNodes() ([]Node, error) {
+	nodes, err := c.Nodes() // a folder without a cluster gets no lock file
+	if err != nil {
+		return nil, err
+	}
+	err = c.withLock(func() (err error) {
+		nodes, err = c.Nodes()
+		return err
+	})
+	return nodes, err
+}
+
 // EndFaults marks the selected faults as ended on some nodes, or without ids on all, and returns all nodes. The caller starts or
 // resumes those that are not Held.
 func (c *Cluster) EndFaults(selected func(Fault) bool, ids ...string) ([]Node, error) {
-	nodes, err := c.Nodes()
-	if !slices.ContainsFunc(nodes, func(n Node) bool { return slices.ContainsFunc(n.Faults, selected) }) {
+	nodes, err := c.SettledNodes()
+	if err != nil || !slices.ContainsFunc(nodes, func(n Node) bool { return slices.ContainsFunc(n.Faults, selected) }) {
 		return nodes, err
 	}
 	err = c.update(func(f *file) error {

@@ -96,6 +96,21 @@ func (c *Cluster) parse(b []byte) (f file, err error) {
 
 // update changes the file, one process at a time. The change is whole or none.
 func (c *Cluster) update(change func(*file) error) error {
+	return c.withLock(func() error {
+		f, err := c.read()
+		if err != nil && !errors.Is(err, ErrNoCluster) {
+			return err
+		}
+		f.Format = fileFormat
+		if err := change(&f); err != nil {
+			return err
+		}
+		return f.write(filepath.Join(c.dir, fileName))
+	})
+}
+
+// withLock calls do while no other process or goroutine changes the file.
+func (c *Cluster) withLock(do func() error) error {
 	c.updating.Lock()
 	defer c.updating.Unlock()
 	lock, err := openOrCreate(filepath.Join(c.dir, fileName+".lock"))
@@ -106,15 +121,7 @@ func (c *Cluster) update(change func(*file) error) error {
 	if err := awaitLock(lock); err != nil {
 		return err
 	}
-	f, err := c.read()
-	if err != nil && !errors.Is(err, ErrNoCluster) {
-		return err
-	}
-	f.Format = fileFormat
-	if err := change(&f); err != nil {
-		return err
-	}
-	return f.write(filepath.Join(c.dir, fileName))
+	return do()
 }
 
 // awaitLock locks a file until it is closed. The wait is bounded, because the holder may be paused.

@@ -81,7 +81,7 @@ func (c *Target) Heal(ctx context.Context, id string) (Healed, error) {
 		}
 		return out, c.checkRevived(ctx, out.Healed)
 	}
-	nodes, err := c.Local.Nodes()
+	nodes, err := c.Local.SettledNodes()
 	if err != nil {
 		return out, err
 	}

@@ -14,7 +14,7 @@ import (
 // The node that is asked to heal may end when it has told all others to, and before it answers.
 func TestHealStartsNodesThoughAnAnswerIsLost(t *testing.T) {
 	operator, n := oneNode(t)
-	if err := operator.Local.InjectFault(localcluster.Fault{Line: "kill-all"}, nil, 0); err != nil {
+	if err := operator.Local.InjectFault(localcluster.Fault{Line: "kill-all"}, nil, 0, nil); err != nil {
 		t.Fatal(err)
 	}
 	var asked atomic.Int32

@@ -11,8 +11,8 @@ import (
 // Processes kills, pauses and starts the processes of a cluster on behalf of one of its nodes. Its methods are safe for
 // concurrent use.
 type Processes interface {
-	// Prepare has the nodes note a fault. The caller must call strike, which carries it out and returns when it is in
-	// effect. The fault is undone after its time, even if this node is dead by then.
+	// Prepare has the nodes note a fault. The caller must soon call strike, which carries it out and returns when it is in
+	// effect. Until then Heal waits, on all nodes. The fault is undone after its time, even if this node is dead by then.
 	Prepare(ctx context.Context, f faultinject.Fault) (st wire.FaultStatus, strike func() error, err error)
 	// Revives reports whether nodes heal by Heal. See localcluster.Revival.
 	Revives() bool

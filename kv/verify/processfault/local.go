@@ -14,7 +14,7 @@ type Local struct{ Cluster *localcluster.Cluster }
 var _ Cluster = Local{}
 
 func (l Local) Strike(id string, f faultinject.Fault) error {
-	return l.Cluster.InjectFault(localcluster.Fault{ID: id, Line: f.String(), Pauses: f.Kind == faultinject.Pause}, f.Nodes, f.For)
+	return l.Cluster.InjectFault(localcluster.Fault{ID: id, Line: f.String(), Pauses: f.Kind == faultinject.Pause}, f.Nodes, f.For, nil)
 }
 
 func (l Local) Release(selected func(id string) bool, nodes []string) error {
