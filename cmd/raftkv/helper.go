@@ -104,8 +104,10 @@ func helpWithFault(cmd *cobra.Command, local *localCluster, line string) error {
 		err = c.Local.SetRevival(localcluster.ReviveOnce)
 	}
 	if err == nil {
-		c.BeforeStrike = func(st wire.FaultStatus) {
-			report(faultReport{Status: st})
+		var noted faultReport
+		c.Noted = func(st wire.FaultStatus) { noted.Status = st }
+		c.BeforeStrike = func() {
+			report(noted)
 			awaitEOF(cmd.InOrStdin(), replyTimeout)
 		}
 		c.AfterStrike = func() { report(faultReport{}) }

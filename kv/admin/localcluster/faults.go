@@ -77,17 +77,14 @@ func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration,
 	})
 }
 
-// SettledNodes is Nodes that first waits for a fault that is being injected.
+// SettledNodes is Nodes that first waits for a fault that is being injected. It does not fail for lack of the lock: the folder may be
+// read-only, and the holder may be a paused node that the caller is about to resume.
 func (c *Cluster) SettledNodes() ([]Node, error) {
-	nodes, err := c.Nodes() // a folder without a cluster gets no lock file
-	if err != nil {
+	if _, err := c.read(); err != nil { // a folder without a cluster gets no lock file
 		return nil, err
 	}
-	err = c.withLock(func() (err error) {
-		nodes, err = c.Nodes()
-		return err
-	})
-	return nodes, err
+	_ = c.withLock(func() error { return nil })
+	return c.Nodes()
 }
 
 // EndFaults marks the selected faults as ended on some nodes, or without ids on all, and returns all nodes. The caller starts or

@@ -1,5 +1,7 @@
 package localcluster
 
+import "slices"
+
 // Revival says whether a node that is asked to heal also starts and resumes other nodes. A client that has killed a node by other
 // means than through a node expects to start it itself.
 type Revival string
@@ -23,10 +25,12 @@ func (c *Cluster) Temporary() bool {
 	return err == nil && f.Revival == ReviveAlways
 }
 
-// SetRevival changes the setting, unless it is ReviveAlways.
+// SetRevival changes the setting, unless it is ReviveAlways. ReviveOnce also stays while a fault holds a node: that fault has begun
+// during the heal, and needs the next one.
 func (c *Cluster) SetRevival(r Revival) error {
 	return c.update(func(f *file) error {
-		if f.Revival != ReviveAlways {
+		needed := r == NoRevival && slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.Held() })
+		if f.Revival != ReviveAlways && !needed {
 			f.Revival = r
 		}
 		return nil

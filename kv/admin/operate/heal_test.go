@@ -1,12 +1,19 @@
 package operate
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"raftkv/kv/admin/localcluster"
 )
@@ -46,5 +53,43 @@ func TestHealAsksForNothingElse(t *testing.T) {
 	c := &Target{Addrs: func() ([]string, error) { return []string{strings.TrimPrefix(node.URL, "http://")}, nil }}
 	if _, err := c.Heal(t.Context(), "../nodes/n2"); err != nil || asked != "DELETE /v1/faults/..%2Fnodes%2Fn2" {
 		t.Errorf("%s: %v", asked, err)
+	}
+}
+
+// A node that heals clears the setting at its end, when another client may have killed a node already.
+func TestFaultDuringAHealCanBeHealedThroughANode(t *testing.T) {
+	operator, _ := oneNode(t)
+	c := operator.Local
+	err := errors.Join(c.SetRevival(localcluster.ReviveOnce), c.InjectFault(localcluster.Fault{Line: "kill-all"}, nil, 0, nil),
+		c.SetRevival(localcluster.NoRevival))
+	if err != nil || !c.Revives() {
+		t.Errorf("the next heal would leave the node down: %v", err)
+	}
+}
+
+func TestHealResumesAPausedHolderOfTheLock(t *testing.T) {
+	t.Parallel()
+	operator, n := oneNode(t)
+	lock, err := os.Open(filepath.Join(filepath.Dir(n.Dir), "cluster.json.lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if err := errors.Join(operator.Local.Pause(n.ID), syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)); err != nil {
+		t.Fatal(err)
+	}
+	var holder sync.WaitGroup
+	defer holder.Wait()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	holder.Go(func() { // in the node's place
+		for ctx.Err() == nil && n.State() == localcluster.Paused {
+			time.Sleep(10 * time.Millisecond)
+		}
+		lock.Close()
+	})
+	out, err := operator.Heal(ctx, "")
+	if n.State() != localcluster.Running {
+		t.Errorf("the node is %s: %v, %v", n.State(), out, err)
 	}
 }

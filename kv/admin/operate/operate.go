@@ -38,9 +38,10 @@ type Target struct {
 	Command func(words ...string) string
 	// Progress receives a line for each piece of progress while an operation waits.
 	Progress func(line string)
-	// BeforeStrike, if set, is called just before a fault kills or pauses processes, and AfterStrike when the fault is in effect.
-	// Commands that heal wait for BeforeStrike, which must therefore return within a few seconds. A rolling restart does not call it.
-	BeforeStrike func(wire.FaultStatus)
+	// These, if set, are called when the nodes have noted a fault of processes, just before it kills or pauses them, and when it is in
+	// effect. Commands that heal wait for BeforeStrike, which must return within a few seconds. A rolling restart does not call it.
+	Noted        func(wire.FaultStatus)
+	BeforeStrike func()
 	AfterStrike  func()
 	// DeliverFault, if set, hands a fault to the nodes without the network's delay. If it reports false, HTTP is used.
 	DeliverFault func(faultinject.Fault) (wire.FaultStatus, bool)

@@ -53,8 +53,11 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	if st, err = c.note(ctx, f, force); err != nil {
 		return st, err
 	}
+	if c.Noted != nil {
+		c.Noted(st)
+	}
 	record := localcluster.Fault{ID: cmp.Or(st.ID, kv.RandomHex(3)), Line: st.Fault, Pauses: f.Kind == faultinject.Pause}
-	result, err := c.strike(ctx, f, st, record, ids, force)
+	result, err := c.strike(ctx, f, record, ids, force)
 	switch {
 	case errors.Is(err, localcluster.ErrInUse):
 		err = fmt.Errorf("%w (--force skips this check)", err)
@@ -246,26 +249,24 @@ func (c *Target) allRun(f faultinject.Fault) bool {
 }
 
 // strike breaks processes. For a fault that is over at once, it describes the result.
-func (c *Target) strike(
-	ctx context.Context, f faultinject.Fault, st wire.FaultStatus, record localcluster.Fault, ids []string, force bool,
-) (string, error) {
-	if f.Kind == faultinject.RollingRestart {
+func (c *Target) strike(ctx context.Context, f faultinject.Fault, record localcluster.Fault, ids []string, force bool) (string, error) {
+	switch f.Kind {
+	case faultinject.Kill, faultinject.KillAll, faultinject.Pause:
+		return "", c.Local.InjectFault(record, f.Nodes, f.For, c.BeforeStrike)
+	case faultinject.Wipe:
+		if err := c.Local.InjectFault(record, f.Nodes, f.For, c.BeforeStrike); err != nil {
+			return "", err
+		}
+		return "", each(ids, func(id string) error { return c.Local.Wipe(id, force) })
+	case faultinject.Restart:
+		if err := c.Local.InjectFault(record, f.Nodes, f.For, c.BeforeStrike); err != nil {
+			return "", err
+		}
+		return c.endFault(ctx, record.ID)
+	case faultinject.RollingRestart:
 		return c.back(ctx, ids, 0), c.restartEach(ctx, ids)
 	}
-	err := c.Local.InjectFault(record, f.Nodes, f.For, func() {
-		if c.BeforeStrike != nil {
-			c.BeforeStrike(st)
-		}
-	})
-	switch {
-	case err != nil:
-		return "", err
-	case f.Kind == faultinject.Wipe:
-		return "", each(ids, func(id string) error { return c.Local.Wipe(id, force) })
-	case f.Kind == faultinject.Restart:
-		return c.endFault(ctx, record.ID)
-	}
-	return "", nil
+	return "", fmt.Errorf("%s: %w", f.Kind, errors.ErrUnsupported)
 }
 
 // each does something to nodes at the same time, as far as signals go.
