@@ -365,6 +365,10 @@ func testEarlierLeadershipIsLetGo(t *testing.T) {
 	if err := <-earlier; !errors.Is(err, errOvertaken) {
 		t.Errorf("the earlier one's beat: %v", err)
 	}
+	// The earlier loop tries again for as long as Raft's replication of that term backs off.
+	if err := <-send(1); !errors.Is(err, errOvertaken) {
+		t.Errorf("the earlier one's next beat: %v", err)
+	}
 	close(let)
 	if err := <-later; err != nil {
 		t.Errorf("the later one's beat: %v", err)
