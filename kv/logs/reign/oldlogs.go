@@ -52,15 +52,23 @@ func (x *raftEvidence) noteFailedRequest(e *event.Event) {
 
 // contactInOldLogs bounds the last contact by the lines about its loss.
 func (x *raftEvidence) contactInOldLogs(next *Reign) leadership.Moment {
-	noticed := x.reasons[LostQuorum].Proof.Time
+	if next == nil {
+		return noEvidence
+	}
+	// The leader's complaint counts only together with the successor's timeout. Raft ignores the answers to the heartbeats of reads, so
+	// it may step down just after a majority has returned.
+	var noticed int64
+	if complaint, timeout := x.reasons[LostQuorum].Proof.Time, x.timeoutOf(next.Node, 0); complaint != 0 && timeout != 0 {
+		noticed = max(complaint, timeout)
+	}
 	for _, t := range x.timeouts {
 		// A leader that has missed the follower too was still running, and may have kept a majority without it.
 		silent := t.Time > x.old.lastLine && t.Time-x.old.unreached[t.Node] > longestSilence
-		if next != nil && t.Node == next.Node && silent && (noticed == 0 || t.Time < noticed) {
+		if t.Node == next.Node && silent && (noticed == 0 || t.Time < noticed) {
 			noticed = t.Time
 		}
 	}
-	if noticed == 0 || len(x.timeouts) == 0 || len(x.heard) > 0 || x.process.logsEnds || !x.native {
+	if noticed == 0 || len(x.heard) > 0 || x.process.logsEnds || !x.native {
 		return noEvidence
 	}
 	return leadership.Before(noticed - shortestSilence)
