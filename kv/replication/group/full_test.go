@@ -101,6 +101,7 @@ func TestChangeOfMembersOnFullDiskIsStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startReplicaSet(t, 3)
 		leader, followers := s.elect()
+		synctest.Wait() // see setFree
 		for _, disk := range s.disks {
 			disk.free.Store(1000)
 		}
@@ -216,6 +217,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 				s.must(run(old, "SET", "k", "v", "PX", "2000")) // a read will need a tick
 				time.Sleep(time.Second)
 				ids, term := append([]raft.ServerID{old.Replica()}, followers...), old.Term()
+				synctest.Wait() // see setFree
 				for i, id := range ids {
 					s.disks[id].free.Store(c.free[i])
 				}

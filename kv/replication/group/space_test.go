@@ -23,6 +23,7 @@ import (
 const roomForDeletes, roomForFlushes, roomToFollow = 300 << 10, 200 << 10, 100 << 10
 
 func (s *replicaSet) setFree(bytes uint64) {
+	synctest.Wait() // a leader that examines the disks at this instant would hand over if it saw only some of the changes
 	for _, disk := range s.disks {
 		disk.free.Store(bytes)
 	}
