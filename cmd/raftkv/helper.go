@@ -105,6 +105,7 @@ func helpWithFault(cmd *cobra.Command, local *localCluster, line string) error {
 	}
 	if err == nil {
 		var noted faultReport
+		c.ForNode = true
 		c.Noted = func(st wire.FaultStatus) { noted.Status = st }
 		c.BeforeStrike = func() {
 			report(noted)

@@ -13,7 +13,7 @@ import (
 // may all nodes that know of it.
 //
 //   - A fault is written before its signal is sent, and the file stays locked until the signal has taken effect.
-//   - Code that ends faults waits for that lock, so it cannot miss a fault whose signal is still to come.
+//   - Code that ends faults, or starts or resumes nodes, waits for that lock, so it cannot miss a fault whose signal is still to come.
 //   - A node keeps its faults, also those that have ended, until it runs again. A running node has none.
 
 // Fault is a fault that has killed or paused a node.
@@ -23,6 +23,9 @@ type Fault struct {
 	Pauses bool      `json:"pauses,omitempty"` // otherwise it kills
 	Until  time.Time `json:"until,omitzero"`   // zero: until it is ended
 	Ended  bool      `json:"ended,omitempty"`
+
+	// ByNode makes InjectFault set ReviveOnce together with the record, so that a heal that is just ending cannot clear it.
+	ByNode bool `json:"-"`
 }
 
 // Active reports whether the fault keeps its node down.
@@ -66,6 +69,9 @@ func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration,
 			}
 			n.Faults = append(n.Faults, fault)
 		}
+		if fault.ByNode {
+			f.setRevival(ReviveOnce)
+		}
 		if err := f.write(filepath.Join(c.dir, fileName)); err != nil {
 			return err
 		}
@@ -77,13 +83,17 @@ func (c *Cluster) InjectFault(fault Fault, ids []string, duration time.Duration,
 	})
 }
 
-// SettledNodes is Nodes that first waits for a fault that is being injected. It does not fail for lack of the lock: the folder may be
-// read-only, and the holder may be a paused node that the caller is about to resume.
-func (c *Cluster) SettledNodes() ([]Node, error) {
-	if _, err := c.read(); err != nil { // a folder without a cluster gets no lock file
-		return nil, err
+// AwaitFault waits for a fault that is being injected. It does not fail for lack of the lock: the folder may be read-only, and the
+// holder may be a paused node that the caller is about to resume.
+func (c *Cluster) AwaitFault() {
+	if _, err := c.read(); err == nil { // a folder without a cluster gets no lock file
+		_ = c.withLock(func() error { return nil })
 	}
-	_ = c.withLock(func() error { return nil })
+}
+
+// SettledNodes is Nodes after AwaitFault.
+func (c *Cluster) SettledNodes() ([]Node, error) {
+	c.AwaitFault()
 	return c.Nodes()
 }
 

@@ -29,10 +29,14 @@ func (c *Cluster) Temporary() bool {
 // during the heal, and needs the next one.
 func (c *Cluster) SetRevival(r Revival) error {
 	return c.update(func(f *file) error {
-		needed := r == NoRevival && slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.Held() })
-		if f.Revival != ReviveAlways && !needed {
-			f.Revival = r
-		}
+		f.setRevival(r)
 		return nil
 	})
+}
+
+func (f *file) setRevival(r Revival) {
+	needed := r == NoRevival && slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.Held() })
+	if f.Revival != ReviveAlways && !needed {
+		f.Revival = r
+	}
 }

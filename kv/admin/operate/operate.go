@@ -43,6 +43,8 @@ type Target struct {
 	Noted        func(wire.FaultStatus)
 	BeforeStrike func()
 	AfterStrike  func()
+	// ForNode says that faults are injected at the request of a node. A heal through any node then undoes those of processes.
+	ForNode bool
 	// DeliverFault, if set, hands a fault to the nodes without the network's delay. If it reports false, HTTP is used.
 	DeliverFault func(faultinject.Fault) (wire.FaultStatus, bool)
 }

@@ -47,6 +47,9 @@ func (o ProcessAction) Do(ctx context.Context, c *Target, id string) (string, er
 	if err != nil {
 		return "", err
 	}
+	if o.recovers {
+		c.Local.AwaitFault()
+	}
 	n, err := c.Local.Node(id)
 	if err != nil {
 		return "", c.explainUnknownNode(ctx, id, err)
@@ -158,7 +161,7 @@ func (c *Target) StartAll(ctx context.Context) (string, error) {
 	if c.Local == nil {
 		return "", errNotLocal
 	}
-	nodes, err := c.Local.Nodes()
+	nodes, err := c.Local.SettledNodes()
 	if err != nil {
 		return "", err
 	}

@@ -56,7 +56,7 @@ func (c *Target) breakProcesses(ctx context.Context, f faultinject.Fault, force 
 	if c.Noted != nil {
 		c.Noted(st)
 	}
-	record := localcluster.Fault{ID: cmp.Or(st.ID, kv.RandomHex(3)), Line: st.Fault, Pauses: f.Kind == faultinject.Pause}
+	record := localcluster.Fault{ID: cmp.Or(st.ID, kv.RandomHex(3)), Line: st.Fault, Pauses: f.Kind == faultinject.Pause, ByNode: c.ForNode}
 	result, err := c.strike(ctx, f, record, ids, force)
 	switch {
 	case errors.Is(err, localcluster.ErrInUse):

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -10,9 +11,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"raftkv/kv/admin/localcluster"
 	"raftkv/kv/replication/faultinject"
+	"raftkv/kv/wire"
 	"raftkv/tests/cluster"
 )
 
@@ -34,12 +37,7 @@ func TestProcessesFollowTheirFaults(t *testing.T) {
 		t.Run(steps, func(t *testing.T) {
 			t.Parallel()
 			c, _ := oneNode(t)
-			other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				body, _ := io.ReadAll(r.Body) // it has the field "fault", like the answer
-				w.Write(body)
-			}))
-			defer other.Close()
-			c.Addrs = func() ([]string, error) { return []string{other.Listener.Addr().String()}, nil }
+			c.Addrs = echoingNode(t)
 			for step := range strings.SplitSeq(steps, "; ") {
 				command, want, _ := strings.Cut(step, ": ")
 				if err := runStep(t, *c, command); err != nil {
@@ -84,4 +82,73 @@ func runStep(t *testing.T, c Target, command string) (err error) {
 		}
 	}
 	return err
+}
+
+// A node that kills or pauses itself answers first, so its client's next command may come before the signal.
+func TestRecoveryWaitsForAFaultThatHasBegun(t *testing.T) {
+	up := func(t *testing.T, c Target) error {
+		_, err := c.Local.BringUp(t.Context(), nil, (*localcluster.Node).Ready, nil)
+		return err
+	}
+	startAll := func(t *testing.T, c Target) error {
+		_, err := c.StartAll(t.Context())
+		return err
+	}
+	for _, tt := range []struct {
+		name    string
+		pauses  bool
+		recover func(*testing.T, Target) error
+	}{
+		{"node resume", true, func(t *testing.T, c Target) error { return runStep(t, c, "node resume") }},
+		{"node start", false, func(t *testing.T, c Target) error { return runStep(t, c, "node start") }},
+		{"start all after a pause", true, startAll},
+		{"start all after a kill", false, startAll},
+		{"up", false, up},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			c, _ := oneNode(t)
+			c.Addrs = echoingNode(t)
+			recorded, injected := make(chan struct{}), make(chan error)
+			go func() {
+				injected <- c.Local.InjectFault(localcluster.Fault{Pauses: tt.pauses}, nil, 0, func() {
+					close(recorded)
+					time.Sleep(time.Second) // a command that does not wait ends meanwhile
+				})
+			}()
+			<-recorded
+			if err := errors.Join(tt.recover(t, *c), <-injected); err != nil {
+				t.Fatal(err)
+			}
+			if n, err := c.Local.Node("n1"); err != nil || n.State() != localcluster.Running {
+				t.Errorf("n1 is %s: %v", n.State(), err)
+			}
+		})
+	}
+}
+
+// Another client's heal ends, and clears the setting, when the nodes have noted the fault and cluster.json has not.
+func TestFaultAtTheEndOfAHealCanBeHealedThroughANode(t *testing.T) {
+	for _, forNode := range []bool{true, false} {
+		c, _ := oneNode(t)
+		c.Addrs, c.ForNode = echoingNode(t), forNode
+		var cleared error
+		c.Noted = func(wire.FaultStatus) { cleared = c.Local.SetRevival(localcluster.NoRevival) }
+		if err := errors.Join(runStep(t, *c, "kill n1"), cleared); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Local.Revives(); got != forNode {
+			t.Errorf("fault by a node: %v; a heal through a node starts n1: %v", forNode, got)
+		}
+	}
+}
+
+// echoingNode returns the address of a node that accepts every fault and remembers none.
+func echoingNode(t *testing.T) func() ([]string, error) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // it has the field "fault", like the answer
+		w.Write(body)
+	}))
+	t.Cleanup(node.Close)
+	return func() ([]string, error) { return []string{node.Listener.Addr().String()}, nil }
 }
