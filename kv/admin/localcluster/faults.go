@@ -13,7 +13,7 @@ import (
 // may all nodes that know of it.
 //
 //   - A fault is written before its signal is sent, and the file stays locked until the signal has taken effect.
-//   - Code that ends faults, or starts or resumes nodes, waits for that lock, so it cannot miss a fault whose signal is still to come.
+//   - Commands that bring nodes back wait for that lock, so they cannot miss a fault whose signal is still to come.
 //   - A node keeps its faults, also those that have ended, until it runs again. A running node has none.
 
 // Fault is a fault that has killed or paused a node.

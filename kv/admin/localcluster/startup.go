@@ -89,7 +89,7 @@ func (c *Cluster) runStartup(ids []string, probe Probe, tell func(string), do fu
 
 // selectNodes records which nodes to start.
 func (b *startup) selectNodes(ids []string) error {
-	nodes, err := b.cluster.SettledNodes()
+	nodes, err := b.cluster.Nodes()
 	for _, n := range nodes {
 		if len(ids) == 0 || slices.Contains(ids, n.ID) {
 			b.ids = append(b.ids, n.ID)

@@ -47,10 +47,11 @@ func (o ProcessAction) Do(ctx context.Context, c *Target, id string) (string, er
 	if err != nil {
 		return "", err
 	}
-	if o.recovers {
-		c.Local.AwaitFault()
-	}
 	n, err := c.Local.Node(id)
+	if err == nil && o.recovers && n.State() == localcluster.Running { // a paused node may hold the lock that AwaitFault waits for
+		c.Local.AwaitFault()
+		n, err = c.Local.Node(id)
+	}
 	if err != nil {
 		return "", c.explainUnknownNode(ctx, id, err)
 	}

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -86,10 +88,6 @@ func runStep(t *testing.T, c Target, command string) (err error) {
 
 // A node that kills or pauses itself answers first, so its client's next command may come before the signal.
 func TestRecoveryWaitsForAFaultThatHasBegun(t *testing.T) {
-	up := func(t *testing.T, c Target) error {
-		_, err := c.Local.BringUp(t.Context(), nil, (*localcluster.Node).Ready, nil)
-		return err
-	}
 	startAll := func(t *testing.T, c Target) error {
 		_, err := c.StartAll(t.Context())
 		return err
@@ -103,7 +101,6 @@ func TestRecoveryWaitsForAFaultThatHasBegun(t *testing.T) {
 		{"node start", false, func(t *testing.T, c Target) error { return runStep(t, c, "node start") }},
 		{"start all after a pause", true, startAll},
 		{"start all after a kill", false, startAll},
-		{"up", false, up},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -124,6 +121,26 @@ func TestRecoveryWaitsForAFaultThatHasBegun(t *testing.T) {
 				t.Errorf("n1 is %s: %v", n.State(), err)
 			}
 		})
+	}
+}
+
+func TestResumeDoesNotWaitForALockThatThePausedNodeHolds(t *testing.T) {
+	t.Parallel()
+	c, n := oneNode(t)
+	c.Addrs = echoingNode(t)
+	lock, err := os.Open(filepath.Join(filepath.Dir(n.Dir), "cluster.json.lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if err := errors.Join(c.Local.Pause(n.ID), syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)); err != nil {
+		t.Fatal(err)
+	}
+	begun := time.Now()
+	err = runStep(t, *c, "node resume")
+	const lockTimeout = 10 * time.Second
+	if took := time.Since(begun); err != nil || n.State() != localcluster.Running || took >= lockTimeout {
+		t.Errorf("n1 is %s after %v: %v", n.State(), took, err)
 	}
 }
 
