@@ -70,14 +70,7 @@ func TestFaultDuringAHealCanBeHealedThroughANode(t *testing.T) {
 func TestHealResumesAPausedHolderOfTheLock(t *testing.T) {
 	t.Parallel()
 	operator, n := oneNode(t)
-	lock, err := os.Open(filepath.Join(filepath.Dir(n.Dir), "cluster.json.lock"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer lock.Close()
-	if err := errors.Join(operator.Local.Pause(n.ID), syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)); err != nil {
-		t.Fatal(err)
-	}
+	lock := pauseWithLock(t, operator, n)
 	var holder sync.WaitGroup
 	defer holder.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -92,4 +85,18 @@ func TestHealResumesAPausedHolderOfTheLock(t *testing.T) {
 	if n.State() != localcluster.Running {
 		t.Errorf("the node is %s: %v, %v", n.State(), out, err)
 	}
+}
+
+// pauseWithLock pauses a node, and holds the lock of cluster.json in its place until the returned file is closed.
+func pauseWithLock(t *testing.T, c *Target, n localcluster.Node) *os.File {
+	t.Helper()
+	lock, err := os.Open(filepath.Join(filepath.Dir(n.Dir), "cluster.json.lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { lock.Close() })
+	if err := errors.Join(c.Local.Pause(n.ID), syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)); err != nil {
+		t.Fatal(err)
+	}
+	return lock
 }

@@ -5,8 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -128,16 +126,9 @@ func TestResumeDoesNotWaitForALockThatThePausedNodeHolds(t *testing.T) {
 	t.Parallel()
 	c, n := oneNode(t)
 	c.Addrs = echoingNode(t)
-	lock, err := os.Open(filepath.Join(filepath.Dir(n.Dir), "cluster.json.lock"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer lock.Close()
-	if err := errors.Join(c.Local.Pause(n.ID), syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)); err != nil {
-		t.Fatal(err)
-	}
+	pauseWithLock(t, c, n)
 	begun := time.Now()
-	err = runStep(t, *c, "node resume")
+	err := runStep(t, *c, "node resume")
 	const lockTimeout = 10 * time.Second
 	if took := time.Since(begun); err != nil || n.State() != localcluster.Running || took >= lockTimeout {
 		t.Errorf("n1 is %s after %v: %v", n.State(), took, err)
