@@ -8,12 +8,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"raftkv/kv/platform/timing"
-	"raftkv/kv/replication/faultinject"
 	"raftkv/kv/wire"
 	"raftkv/shard"
 )
@@ -33,89 +31,6 @@ const (
 // What nodes tell the controller, and it tells all of them, is soft state: it is
 // kept by the leader of the controller's group in memory alone. After a change of
 // that leader the nodes tell it all again.
-
-// Report is what a node says of itself.
-type Report struct {
-	Node  string            `json:"node"`
-	Leads map[uint32]uint64 `json:"leads"`          // the groups that it leads -> term
-	Seen  uint64            `json:"seen"`           // version of the bulletin that it has
-	Load  map[uint32][]byte `json:"load,omitempty"` // of the groups that it leads and knows it of, see Gauge
-	Told  uint64            `json:"told"`           // number of the last event that it has
-	// KeyBytes is the mean memory of a key in each group of Load.
-	KeyBytes map[uint32]int64 `json:"key_bytes,omitempty"`
-	// MoveBudget is eviction.Evictor.MoveBudget.
-	MoveBudget *int64 `json:"move_budget,omitempty"`
-	// GrowthBudget is eviction.Evictor.GrowthBudget.
-	GrowthBudget *int64      `json:"growth_budget,omitempty"`
-	Clients      *ClientLoad `json:"clients,omitempty"`
-	// Moves are the migrations that it carries out, by epoch.
-	Moves map[uint64]Move `json:"moves,omitempty"`
-	// Faults began or ended on the node, and it does not know that it was heard.
-	Faults []faultinject.Event `json:"faults,omitempty"`
-	// Replica is where clients read from it as from a replica; empty: nowhere.
-	Replica string `json:"replica,omitempty"`
-	// Standalone is the address of its standalone port, or empty.
-	Standalone string `json:"standalone,omitempty"`
-	// Sentinel is the address of its port that is only a Sentinel, or empty.
-	Sentinel string `json:"sentinel,omitempty"`
-	// SentinelInUse says that a client has asked some node for the Sentinel master.
-	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
-	// FollowsMaster is always set. Only a controller of 1.5.0 reads it.
-	FollowsMaster bool `json:"follows_master,omitempty"`
-	// Leaving says that the node is about to end, and should not lead anything.
-	Leaving bool `json:"leaving,omitempty"`
-	Health
-	// Stalled has the ids of the learners that make no progress, for the groups that it leads.
-	Stalled map[uint32][]string `json:"stalled,omitempty"`
-	// Resigned has the former leaders that have just asked it to take their place, for the groups that it leads.
-	Resigned map[uint32]Resignation `json:"resigned,omitempty"`
-	// Tells is always set. Only a controller of 1.5.0 reads it.
-	Tells bool `json:"tells,omitempty"`
-	// Heard says how many ms ago it had word of the other nodes that it hears.
-	Heard map[string]int64 `json:"heard,omitempty"`
-	// Started is when the process began, Unix time in ms by its own clock.
-	Started int64 `json:"started,omitempty"`
-}
-
-// Bulletin is what all nodes know of each other. It is replaced, never changed.
-type Bulletin struct {
-	Version uint64             `json:"version"`
-	Leaders map[uint32]Leading `json:"leaders"` // by group
-	Dead    []string           `json:"dead"`    // nodes that do not answer, sorted
-	// Health has the last report of each node that is not healthy.
-	Health map[string]Health `json:"health,omitempty"`
-	// Replicas are the replica addresses of the nodes that have one.
-	Replicas map[string]string `json:"replicas,omitempty"`
-	// Standalone are the standalone addresses of the nodes that have one.
-	Standalone map[string]string `json:"standalone,omitempty"`
-	// Sentinels are the addresses of the nodes that have a port which is only a Sentinel.
-	Sentinels map[string]string `json:"sentinels,omitempty"`
-	// Master is the Sentinel master of a divided cluster, and Avoid are the nodes that Sentinel clients should leave: see
-	// master.go.
-	Master string   `json:"master,omitempty"`
-	Avoid  []string `json:"avoid,omitempty"`
-	// SentinelInUse is set once any report has had it.
-	SentinelInUse bool `json:"sentinel_in_use,omitempty"`
-	// Leaving tells whether a node was about to end when it was heard last, of those that would tell.
-	Leaving map[string]bool `json:"leaving,omitempty"`
-	// Events are those that the reporter does not have yet.
-	Events []wire.Event `json:"events,omitempty"`
-}
-
-// Term returns the term of the controller that has made the bulletin.
-func (b *Bulletin) Term() uint64 { return b.Version >> 32 }
-
-// Leading says who leads a group.
-type Leading struct {
-	Node string `json:"node"`
-	Term uint64 `json:"term"`
-}
-
-// Resignation says why the leader of a term could not do its work.
-type Resignation struct {
-	Term   uint64 `json:"term"`
-	Reason string `json:"reason"`
-}
 
 // Board collects the reports, on the leader of the controller's group. Its
 // methods may be called from any goroutine.
@@ -324,81 +239,6 @@ func (b *Board) Enter(r Report) {
 			}
 		}
 		return changed
-	})
-}
-
-// tellLeader tells of a group's new leader. It must be called with mu held.
-func (b *Board) tellLeader(group uint32, now *Bulletin, resigned Resignation) {
-	is, was := now.Leaders[group], b.led[group]
-	if is == was {
-		return // it was silent, and leads still
-	}
-	b.led[group] = is
-	e := wire.Event{
-		Kind: wire.EventLeader, Node: is.Node, Group: group, Term: is.Term,
-		Text: fmt.Sprintf("%s leads group %d in term %d", is.Node, group, is.Term),
-	}
-	switch {
-	case was.Node == "" && resigned.Reason != "": // this controller began after the resignation
-		e.Reason = fmt.Sprintf("the leader of term %d resigned: %s", resigned.Term, resigned.Reason)
-	case was.Node == "":
-	case b.desired[group] == is.Node && was.Node != is.Node:
-		e.Reason = fmt.Sprintf("moved by the balancer; %s led it in term %d", was.Node, was.Term)
-	case was.Node == is.Node:
-		e.Reason = fmt.Sprintf("elected again; it led in term %d, too", was.Term)
-	case slices.Contains(now.Dead, was.Node):
-		e.Reason = fmt.Sprintf("elected; %s, which led it in term %d, does not answer", was.Node, was.Term)
-	case resigned.Term >= was.Term:
-		e.Reason = fmt.Sprintf("%s, which led it in term %d, resigned: %s", was.Node, was.Term, resigned.Reason)
-	case len(now.Cuts(was.Node)) > 0: // b.desired has stayed on the old leader of group 0
-		e.Reason = fmt.Sprintf("%s, which led it in term %d, cannot reach %s", was.Node, was.Term, strings.Join(now.Cuts(was.Node), ", "))
-	default:
-		e.Reason = fmt.Sprintf("elected; %s led it in term %d", was.Node, was.Term)
-	}
-	delete(b.desired, group)
-	b.tell(b.term, e)
-}
-
-// LetLead notes that the balancer lets a node lead a group, and why.
-func (b *Board) LetLead(group uint32, node, reason string) {
-	b.edit(func(*Bulletin) bool {
-		if b.desired != nil {
-			b.desired[group] = node
-		}
-		b.tell(b.term, wire.Event{
-			Kind: wire.EventLetLead, Node: node, Group: group, Reason: reason,
-			Text: fmt.Sprintf("%s is chosen to lead group %d", node, group),
-		})
-		return true
-	})
-}
-
-// AwaitDelivery returns when a node has confirmed the current bulletin and its events, or after half a report interval.
-func (b *Board) AwaitDelivery(ctx context.Context, node string) {
-	ctx, cancel := context.WithTimeout(ctx, ReportInterval/2)
-	defer cancel()
-	sent, _ := b.Read()
-	delivered := func() bool {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		return b.last[node].seen >= sent.Version
-	}
-	for ctx.Err() == nil && !delivered() {
-		timing.Pause(ctx, 5*time.Millisecond)
-	}
-}
-
-// LetLeadFailed takes LetLead back, so that a later election of that node does not count as the balancer's work.
-func (b *Board) LetLeadFailed(group uint32, node string, cause error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.desired[group] != node {
-		return // the group has a new leader, and that was reported
-	}
-	delete(b.desired, group)
-	b.tell(b.term, wire.Event{
-		Kind: wire.EventLetLeadFailed, Node: node, Group: group, Reason: cause.Error(),
-		Text: fmt.Sprintf("%s has not taken over group %d", node, group),
 	})
 }
 
